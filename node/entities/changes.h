@@ -10,6 +10,19 @@
 
 #include "node/entities/entity.h"
 
+/* ---- the path of every call ---- */
+
+/* The direct calls (features.h) that the core makes only while their feature asks for them. */
+enum call_hook {
+    HOOK_ORDER = 1,   /* locks__intercept, asides__take_later_calls */
+    HOOK_PROFILE = 2, /* hot__note */
+};
+
+static inline void entities__set_hook(struct entities *es, enum call_hook hook, bool is_on)
+{
+    es->hooks = (uint8_t)(is_on ? es->hooks | hook : es->hooks & ~hook);
+}
+
 /* ---- store requests ---- */
 
 /* Notes that a store request refers to the entity, which is not freed until entity__end_io. */

@@ -27,8 +27,8 @@
 struct entities;
 struct entity;
 
-/* Initializes a zeroed struct in which node/runtime/wire.c has set self, fx, calls, kinds, workers
- * and ownership. The configuration must have been read. Returns 0 or an error such as
+/* Initializes a zeroed struct in which node/runtime/wire.c has set the parts below and the
+ * features. The configuration must have been read. Returns 0 or an error such as
  * TROUPE_ENOMEM; call entities_close in either case. */
 int entities_init(struct entities *es);
 /* Frees all entities without saving them. No store request may complete after this call. */
@@ -54,19 +54,6 @@ void entities_go_on(struct entities *es);
 bool entities_have_work(const struct entities *es);
 /* Stops the entities that were asked to stop and have nothing to save. Call after each step. */
 void entities_reap(struct entities *es);
-
-/* ---- plans: reminders and durable sends ---- */
-
-enum entity_woken {
-    ENTITY_AWAKE,     /* the entity is in memory or loading, and will run its plans */
-    ENTITY_NOT_WOKEN, /* the entity cannot run now; try again later */
-};
-/* Wakes an entity whose plans are due. This node must own the entity's partition. */
-enum entity_woken entities_wake(struct entities *es, const struct store_key *key);
-/* Returns the load caused by waking: woken entities plus 1/16 of the durable sends in flight.
- * Callers should wake no more entities once the result reaches ENTITIES_WAKING_MAX. */
-uint32_t entities_waking(const struct entities *es);
-enum { ENTITIES_WAKING_MAX = 256 };
 
 /* ---- at each collect ---- */
 
@@ -95,10 +82,6 @@ bool partition_save(struct entities *es, uint32_t pid);
 /* Returns whether a locked or unwritable row blocks the partition's handoff, because an output or
  * partition_save waits for the row's commit. */
 bool partition_is_held(const struct entities *es, uint32_t pid);
-/* Updates the trail records of a partition that this node is losing to the versions in memory. If
- * the node claims the partition again, crash recovery may write the records under the new epoch,
- * and a stale record would overwrite a newer row. */
-void partition_set_aside(struct entities *es, uint32_t pid);
 /* Drops the entities of a lost partition. Outputs that wait for a commit fail, and unsent replies
  * from these entities become UNKNOWN. uncertain: an unconfirmed change may have been saved, so the
  * waiting outputs fail with UNKNOWN instead of ABORTED. */
@@ -112,6 +95,8 @@ void partition_drop_stateless(struct entities *es, uint32_t pid);
 /* Return the number of the partition's entities in memory, and their estimated memory use. */
 uint32_t partition_entities(const struct entities *es, uint32_t pid);
 uint64_t partition_bytes(const struct entities *es, uint32_t pid);
+/* Returns the partition's table, for iterating over its entities: see table_slots. */
+struct table *entities_table(const struct entities *es, uint32_t pid);
 
 /* ---- images: snapshots of entities for a handoff ---- */
 
@@ -184,14 +169,6 @@ bool entities_release(struct entities *es, struct troupe_bytes kind, struct trou
 uint64_t blame_left_ms(const struct entities *es, struct troupe_bytes kind,
                        const struct store_blame *blame);
 
-/* Consumes the replies to calls that handlers in workers have made. Returns the remaining list. */
-struct runtime_request *entities_take_answers(struct entities *es, struct runtime_request *replies);
-/* Answers an expired call in a mailbox if a worker is running it or another attempt of it, or has
- * finished another attempt. Returns whether the call was answered. See workers/entity/detach.c. */
-bool entities_expire_started(struct entities *es, struct message *m);
-/* The callbacks of every kind that runs in a worker. Passed to worker_hello_read. */
-extern const struct troupe_kind errand_callbacks;
-
 /* ---- statistics and health ---- */
 
 enum { LOSS_NAMES_BYTES = 1536 }; /* of entity names in one log line */
@@ -236,12 +213,6 @@ uint64_t entities_locked_ms(const struct entities *es);
 /* Returns the holder of the last row lock found if the row of the message's entity is locked;
  * otherwise NULL. The text is valid until the next step. */
 const char *entities_why_locked(const struct entities *es, const struct message *m);
-/* Returns the coordinator of the transaction that has locked the entity in whose mailbox the
- * message waits, or NULL. The text is valid until the next step. */
-const char *entities_lock_holder(const struct message *m);
-/* Returns how much longer a purge of unknown outcome may still delete the message's entity, or 0 if
- * there is no such purge. */
-uint32_t entities_purge_left_ms(const struct entities *es, const struct message *m);
 
 /* Returns whether a load is queued or in progress: see struct store_wants. */
 bool load_is_wanted(const struct entities *es);
@@ -257,13 +228,6 @@ bool save_fails_besides(const struct entities *es, const struct store_request *r
 uint64_t save_due_ns(const struct entities *es);
 /* Returns whether a warming query is in flight. */
 bool warm_is_out(const struct entities *es);
-/* Returns whether a request about the backlog of the application's tables is in flight. */
-bool behind_is_out(const struct entities *es);
-/* Returns a text with entity, table and reason if an application's table has been refusing rows of
- * kinds->all[kind] for a minute; otherwise "". The text is valid until the next step. */
-const char *behind_refusal(const struct entities *es, size_t kind);
-/* Returns the number of the kind's unresolved conflicts with its tables, in the whole cluster. */
-uint64_t behind_conflicts(const struct entities *es, size_t kind);
 
 /* ---- hooks through which the test kit observes entities ---- */
 
@@ -287,156 +251,10 @@ struct entities_watch {
     enum troupe_status (*participates)(void *data, const char *entity, const char *method);
 };
 
-/* ---- the module's state; private to node/entities ---- */
-
-struct entities {
-    const struct self *self;
-    struct effects *fx;
-    struct calls *calls;
-    struct kinds *kinds;
-    struct access *access;
-    struct ownership *ownership;
-    struct table *partitions;           /* the entities, one table per partition */
-    struct stray *strays;               /* per partition: see plans/entity/planning.h */
-    struct lost_versions *lost;         /* per partition: see persist/versions.c */
-    struct black_box *box;              /* records the running callback for the guardian */
-    void *own_box;                      /* `box`, if entities_init had to allocate it */
-    const struct entities_watch *watch; /* NULL except in the test kit */
-    struct hot *hot;                    /* cost profile (ops/entity/hot.h); NULL while off */
-
-    struct list role_waits;    /* see access/entity/wait.c */
-    struct list ended_outputs; /* see tasks/ended.h */
-    size_t ended_outputs_bytes;
-
-    /* Entities linked by `ready`: see enum entity_queue. */
-    struct list load_queue, durable_queue, due_queue, stop_queue;
-    uint64_t full_told_ns; /* time of the last warning about too many letters; 0: never */
-    /* Entities whose rows another database session has locked: see persist/locked.c. */
-    struct {
-        struct list queue; /* entities that wait for a retry, linked by `ready` */
-        uint32_t n;        /* entities with `locked` set */
-        uint64_t retry_ns; /* earliest time of the next retry */
-        uint64_t told_ns;  /* start of the rate-limit period that told_n counts log lines in */
-        uint32_t told_n;
-        uint64_t since_ns; /* when n last rose from 0; valid while n > 0 */
-        char by[128];      /* the holder of the last lock found */
-    } locked;
-
-    /* The run queue: a ring buffer of active entities that wait for a turn (run/runqueue.c). */
-    struct {
-        struct entity **ring;
-        uint32_t mask, first, end;  /* first and end run freely; index = counter & mask */
-        const struct entity *timed; /* the entity whose callback is being timed, or NULL */
-        /* The start of the timed callback, and of the second over which slow callbacks are
-         * summed. */
-        uint64_t began_ns, second_ns;
-    } runqueue;
-
-    /* Kinds that run in workers: see workers/entity/errand.h. */
-    struct workers *workers;
-    struct list worker_queue; /* worker entities whose next input errands__flush will process */
-    /* The state of the entity that the errand code is running; NULL if none, or if it has
-     * stopped. */
-    struct worker_entity *worker_entity;
-    struct list questions;    /* calls made by handlers in workers: see workers/entity/ask.c */
-    uint64_t errands_written; /* counts the errands written for workers */
-    /* Per partition: a reminder that was due by this wall-clock time may have run before. */
-    uint64_t *again_until_ms;
-    uint32_t saved_version; /* state version of the saved state that `start` is given */
-
-    struct tasks *tasks; /* see tasks/tasks.h */
-    bool uses_tasks;     /* until this is set, the runtime skips tasks in each collect */
-
-    uint32_t locks_n;    /* entities that are locked */
-    uint32_t asides_n;   /* see transactions/entity/aside.c */
-    struct locks *locks; /* see transactions/entity/locks.h; belongs to node/transactions */
-
-    struct entries *entries; /* see collections/entity/entries.h; NULL until collections are used */
-
-    /* See plans/entity/backlog.h. */
-    struct {
-        uint64_t bytes;     /* the backlogs of all entities in memory */
-        struct list slowed; /* entities that their backlog slows */
-        uint32_t slowed_n;
-        uint64_t refused_n, refused_ns; /* callbacks that a full backlog has refused; the last */
-        bool refused_for_memory;        /* `memory-max` was the limit, not `backlog-max` */
-        char refused_name[NAME_KIND_BYTES_MAX + 2 + NAME_ID_BYTES_MAX];
-    } backlog;
-
-    struct load_batch *loads; /* array of loads_in_flight_max batches */
-    uint32_t loads_came_n;    /* batches with `came` set */
-    uint64_t load_retry_ns;   /* after a failure, no load is sent before this time */
-    uint32_t load_failures;   /* consecutive failed loads */
-    uint32_t load_batch_size; /* current limit of keys per request: see persist/batch_size.c */
-    struct save_batch *saves; /* array of saves_in_flight_max batches */
-    struct overlap save_overlap, transaction_overlap;
-    uint32_t saves_used;
-    bool hurried;             /* a save became urgent after entities_collect flushed */
-    uint8_t kinds_held_n;     /* kinds with a tripped breaker */
-    bool breaker_stops;       /* a breaker has tripped, and breaker__stop has yet to run */
-    uint32_t save_batch_size; /* current limit of rows per request: see persist/batch_size.c */
-    struct warm *warm;
-    struct check *check;         /* see persist/check.h */
-    struct tables_in *tables_in; /* see maps/tables_in.h */
-    struct backfill *backfill;   /* see indexes/entity/backfill.h */
-    struct behind *behind;       /* see maps/tables_out.h */
-    struct keepers *keepers;     /* see maps/keeper.h */
-    struct purge *purges;        /* see ops/entity/purge.h */
-    struct trailing *trailing;   /* see trail/entity/trail.h; NULL: the node has no trail */
-    struct arena record_arena;   /* holds the latest trail record */
-    uint64_t doubt_ns;           /* time of the last write with an unknown outcome; 0: never */
-
-    uint32_t callbacks;   /* open contexts; they nest, e.g. `save` within $get */
-    struct arena scratch; /* rewound when the outermost context closes */
-    uint64_t next_call_id;
-    uint64_t stamps_n;                                      /* see entity__stamp */
-    char name[NAME_KIND_BYTES_MAX + 2 + NAME_ID_BYTES_MAX]; /* buffer of entity__name */
-
-    /* Counters and statistics. */
-    uint32_t woken_n;            /* entities with `woken` set */
-    uint32_t sends_out_n;        /* durable sends in flight */
-    uint64_t reminded_n, sent_n; /* reminders run; durable sends executed */
-    uint64_t sends_parked_n;     /* times a durable send was parked */
-    uint64_t parked_changes_n;   /* grows when a send is parked, or plans are retried or dropped */
-    uint64_t warmed_n;           /* entities started by warming */
-    uint64_t tables_given_n;     /* states saved with JSON for the application's tables */
-    uint64_t entities_n, dirty_n, loading_n, quarantined_n, entity_bytes;
-    uint64_t crashes_n, rows_saved_n, rows_loaded_n;
-    uint64_t evicted_n, quarantines_n, blamed_n, commit_failures_n;
-    uint64_t refused_entities_n, refused_memory_n; /* see evict__refuse */
-    struct histogram commits;                      /* commit latency in µs */
-    struct {
-        uint64_t minute; /* the minute that `highest` covers; `before` covers the previous one */
-        uint32_t highest, before;
-        char name[NAME_KIND_BYTES_MAX + 2 + 256]; /* see entities_crowded */
-    } crowd;                                      /* maximum mailbox length */
-    struct {
-        uint64_t n, until_ns; /* the name is reported until until_ns */
-        char name[NAME_KIND_BYTES_MAX + 2 + NAME_ID_BYTES_MAX];
-    } keys_evicted; /* see entities_evicting_keys */
-    struct {
-        uint64_t n, last_ns;
-        char last_name[NAME_KIND_BYTES_MAX + 2 + NAME_ID_BYTES_MAX];
-    } failed_turns; /* failed occurrences of repeating reminders; the entity of the last one */
-    uint64_t commit_us;
-    uint64_t committed_ns; /* when the last successful commit was sent */
-    uint64_t rows_per_s;   /* smoothed save rate; predicts how long the backlog will take */
-    uint32_t unwritten_n;  /* entities with `unwritten` set */
-    struct change_losses losses;
-};
-
 /* ---- run/prefetch.c ---- */
 
 enum { PREFETCH_GROUP = TURN_GROUP };
 /* Prefetches up to PREFETCH_GROUP entities that will be called soon. Changes nothing. */
 void entities_prefetch(const struct entities *es, const uint64_t *hashes, size_t n);
-
-/* ---- inline, for speed ---- */
-
-/* Returns the partition's table, for iterating over its entities: see table_slots. */
-static inline struct table *entities_table(const struct entities *es, uint32_t pid)
-{
-    return &es->partitions[pid];
-}
 
 #endif

@@ -25,15 +25,8 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#include "node/collections/entity/entries.h"
 #include "node/entities/deferred/deferred.h"
 #include "node/entities/entities_impl.h"
-#include "node/indexes/entity/indexing.h"
-#include "node/maps/tables_in.h"
-#include "node/plans/entity/planning.h"
-#include "node/trail/entity/trail.h"
-#include "node/transactions/entity/locks_impl.h"
-#include "node/workers/entity/announced.h"
 
 /* ---- making and freeing ---- */
 
@@ -103,16 +96,15 @@ void entity__forget_state(struct entities *es, struct entity *e, enum troupe_sto
     if (e->extra != NULL)
         e->extra->stamp = 0;
     e->slowed = e->tombstone = e->stop_idle = e->unsure = e->transient = e->moving = false;
-    tables_in__forget_fresh(e);
     dedup_free(e->dedup);
     e->dedup = NULL;
     entity__set_bytes(es, e, 0);
     timers__forget(es, e);
     deferred__forget(es, e);
-    planning__forget(es, e);
-    announced__forget(e);
-    entries__forget(es, e);
-    indexing__forget(es, e);
+    if (e->extra != NULL) {
+        EACH_FEATURE (es, f, forget)
+            f->forget(es, e);
+    }
     e->partial = false;
     wheel_cancel(&es->fx->wheel, &e->wake);
     entity__dequeue(e);
@@ -170,16 +162,12 @@ void entity__free(struct entities *es, struct entity *e)
     INVARIANT(list_is_empty(&e->mailbox) && list_is_empty(&e->gate));
     entity__forget_state(es, e, TROUPE_STOP_SHUTDOWN);
     entity__forget_blame(e);
-    tables_in__forget_tombstone(e);
     runqueue__forget(es, e);
-    planning__free(e);
     entity__set_woken(es, e, false);
     if (e->extra != NULL) {
         free(e->extra->timers);
-        free(e->extra->rows_error);
-        free(e->extra->rows_warning);
-        while (list_pop(&e->extra->participants) != NULL)
-            continue;
+        EACH_FEATURE (es, f, free)
+            f->free(e);
     }
     free(e->extra);
     es->entity_bytes -= sizeof *e + e->id_len;
@@ -201,10 +189,8 @@ void entity__load(struct entities *es, struct entity *e)
     INVARIANT(e->saving == 0 && e->io == IO_NONE);
     entity__move(es, e, ENTITY_LOADING);
     e->tabled = e->reading = false;
-    if (e->extra != NULL) {
-        free(e->extra->rows_error);
-        e->extra->rows_error = NULL;
-    }
+    if (e->extra != NULL)
+        tables_in__forget_error(e);
     entity__enqueue(e, QUEUE_LOAD, &es->load_queue, false);
     if (es->self->phase == RUNTIME_STOPPING) /* nothing is loaded any more */
         mailbox__return(es, e);
@@ -240,8 +226,6 @@ struct entity_extra *entity__extra(struct entity *e)
         e->extra = calloc(1, sizeof *e->extra);
         if (e->extra != NULL) {
             list_init(&e->extra->outcalls);
-            list_init(&e->extra->participants);
-            list_init(&e->extra->ended_outputs);
             list_init(&e->extra->deferred_replies);
         }
     }

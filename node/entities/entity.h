@@ -6,7 +6,7 @@
 #define TROUPE_NODE_ENTITIES_ENTITY_H
 
 #include "node/entities/dedup/dedup.h"
-#include "node/entities/entities.h"
+#include "node/entities/entities_state.h"
 #include "proto/pack.h"
 
 enum {
@@ -54,7 +54,7 @@ enum entity_queue {
     QUEUE_LOCKED,    /* es->locked.queue: to be saved when its row is unlocked */
     QUEUE_STOP,      /* es->stop_queue */
     QUEUE_READ,      /* to be read from the application's tables: see maps/in_read.c */
-    QUEUE_GIVE_BACK, /* es->keepers->stopped: to be given back to its tables */
+    QUEUE_GIVE_BACK, /* to be given back to its tables: see maps/keeper.h */
     QUEUE_DISMISS,   /* to be dropped because its kind's map has changed */
 };
 
@@ -125,34 +125,27 @@ struct entity_extra {
     struct letter *gated_view; /* the newest view that waits in the gate; NULL: none */
     struct subscription *subscriptions; /* linked list of subscribed topics */
     uint32_t subscriptions_n;
-    struct list ended_outputs; /* see tasks/ended.h */
     uint64_t quarantined_until_ns;
     /* The entity's highest version before a purge: see persist/versions.c. */
     uint64_t purged_version;
     uint64_t purged_ms;  /* the time of that purge, from the last load: see ops/entity/purge.h */
     struct blame *blame; /* set if quarantined for killing a node's process */
-    struct planning *planning;      /* reminders and durable sends: see plans/entity/planning.h */
-    struct entity_entries *entries; /* collections: see collections/entity/entries.h */
-    struct entity_index *index;     /* see indexes/entity/indexing.h; NULL: there has been no set */
-    struct announced *announced;    /* see workers/entity/announced.h; usually NULL */
-    /* Why the entity's rows in the application's tables yield no state. Heap-allocated, or NULL. */
-    char *rows_error;
-    char *rows_warning;          /* see maps/rows_warning.h; heap-allocated, or NULL */
-    struct tombstone *tombstone; /* see maps/tables_in.h; NULL: the store has none */
-    /* Rows read for a waiting message that will take the entity (maps/keeper.h), or NULL. */
-    struct fresh_rows *fresh;
-    struct entity_lock *lock; /* set while entity.in_transaction: see transactions/entity/locks.h */
-    /* Participants whose calls are in the mailbox, in its order, and some whose calls have left it.
-     */
-    struct list participants;
-    /* For readers that have given up their lock: see transactions/entity/reader.c. */
-    uint64_t stamp;            /* identifies this start of the entity; 0: not drawn yet */
-    uint64_t readers_empty_ns; /* when the bucket of their delays will be empty */
-    uint32_t volatile_n;       /* counts TROUPE_TRANSIENT changes, which have no version */
-    uint8_t after_lock;        /* bits of enum after_lock */
-    uint8_t move_attempts;     /* consecutive failed attempts to change the keeper */
-    bool woke_last;            /* a timer had the last turn: see run/runqueue.c */
+    uint64_t stamp;      /* see entity__stamp; 0: not drawn yet */
+    uint32_t volatile_n; /* counts TROUPE_TRANSIENT changes, which have no version */
+    uint8_t after_lock;  /* bits of enum after_lock */
+    bool woke_last;      /* a timer had the last turn: see run/runqueue.c */
     char crash_text[160];
+
+    /* Each feature's own state, of a type that only the feature defines. NULL: it has none. */
+    struct {
+        struct entity_entries *entries; /* node/collections */
+        struct entity_index *index;     /* node/indexes */
+        struct entity_maps *maps;       /* node/maps */
+        struct planning *planning;      /* node/plans */
+        struct ended_outputs *ended;    /* node/tasks */
+        struct entity_locks *locks;     /* node/transactions */
+        struct announced *announced;    /* node/workers */
+    };
 };
 
 /* The entity's state of node/trail, which alone writes it. Every change of an entity uses it, so it
@@ -191,11 +184,14 @@ struct entity {
     /* acked: a reply has reported a change that the store lacks. acked_late: the
      * save in flight does not include that change. */
     bool acked : 1, acked_late : 1;
+    /* For node/transactions. */
     bool in_transaction : 1; /* a transaction has locked the entity */
     bool undecided : 1;      /* memory has a change that the transaction may roll back */
     bool was_asked : 1;      /* the mailbox may hold another entity's `ask` */
-    bool partial : 1; /* system collections are being read: see collections/entity/system.h */
-    bool slowed : 1;  /* calls wait for a backlog or a commit: see plans/entity/backlog.h */
+    /* For node/collections. */
+    bool partial : 1; /* system collections are being read */
+    /* For node/plans. */
+    bool slowed : 1; /* calls wait for a backlog or a commit */
     uint16_t mailbox_n;
 
     struct list mailbox; /* messages that wait for the entity to start or to get a turn */
@@ -217,21 +213,22 @@ struct entity {
     /* A save was fenced or superseded, but an attempt may have been applied. */
     bool unsure : 1;
     bool warm : 1;      /* being loaded ahead of any call: see persist/warm.c */
-    bool woken : 1;     /* started for due plans that have not all run yet */
     bool queued : 1;    /* in the run queue */
     bool due : 1;       /* a timer has fired and waits for the entity's turn */
     bool unwritten : 1; /* the store keeps failing to write this entity's row */
-    bool purged : 1;    /* the name has a purge mark: see ops/entity/purge.h */
-    /* Hash of the state last written to the application's tables; 0: unknown
-     * (maps/tables_out.h). */
-    uint64_t given : GIVEN_BITS;
-    bool tabled : 1;    /* table-backed: see maps/tables_in.h */
-    bool reading : 1;   /* a read of the application's tables is in flight */
-    bool ours : 1;      /* the last table read found that Troupe is the keeper */
-    bool looked : 1;    /* loaded on this node, so extra->tombstone is reliable */
-    bool moving : 1;    /* paused for a change of keeper: see maps/keeper.h */
     bool skips : 1;     /* the next change skips lost versions: see versions__skip */
     bool had_state : 1; /* existed at or before its start: see persist/deletion.h */
+    /* For node/plans. */
+    bool woken : 1; /* started for due plans that have not all run yet */
+    /* For node/ops. */
+    bool purged : 1; /* the name has a purge mark */
+    /* For node/maps. */
+    bool tabled : 1;  /* the application's tables are the keeper, and provide the state */
+    bool reading : 1; /* a read of the tables is in flight */
+    bool ours : 1;    /* the last read found that Troupe is the keeper */
+    bool looked : 1;  /* loaded on this node, so its tombstone is known */
+    bool moving : 1;  /* paused for a change of keeper */
+    uint64_t given : GIVEN_BITS; /* hash of the state last written to the tables; 0: unknown */
     struct trail_place trail;
     uint8_t id[];
 };

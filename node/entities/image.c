@@ -5,8 +5,6 @@
 #include "node/entities/persist/check.h"
 #include "node/entities/persist/deletion.h"
 #include "node/entities/snapshot.h"
-#include "node/maps/rows_warning.h"
-#include "node/maps/tables_in.h"
 
 /* False: out of memory. */
 static bool capture_timers(struct entities *es, struct arena *a, const struct entity *e,
@@ -169,7 +167,6 @@ bool image_build(struct entities *es, const Troupe__Peer__Entity *from)
         e->tabled = true;
         e->absent = from->absent;
     }
-    rows_warning__set(e, troupe_bytes(from->rows_warning.data, from->rows_warning.len));
-    tables_in__arrived(es, e);
+    tables_in__arrived(es, e, troupe_bytes(from->rows_warning.data, from->rows_warning.len));
     return set_timers(es, e, from) && deferred__build(es, e, from);
 }

@@ -1,22 +1,15 @@
 /* The entities of one partition, together: they go on, come to rest before they move, or are lost.
  */
-#include "node/collections/entity/entries.h"
 #include "node/entities/deferred/deferred.h"
 #include "node/entities/persist/check.h"
-#include "node/indexes/entity/indexing.h"
-#include "node/plans/entity/planning.h"
-#include "node/tasks/tasks_impl.h"
-#include "node/trail/entity/trail.h"
-#include "node/transactions/entity/locks_impl.h"
-#include "node/workers/entity/errand.h"
 
 /* Entities that were set aside while the partition was in doubt go on. */
 void partition_resume(struct entities *es, uint32_t pid)
 {
     struct table *t = &es->partitions[pid];
     check__gained(es);
-    planning__stray(es, pid); /* notes when a new epoch began */
-    es->again_until_ms[pid] = es->fx->now.wall_ms;
+    EACH_FEATURE (es, f, gained)
+        f->gained(es, pid);
     for (uint32_t i = 0; i < table_slots(t); i++) {
         struct entity *e = t->slots[i];
         if (e == NULL)
@@ -74,9 +67,7 @@ static void expire_all(struct entities *es, const struct table *t, uint64_t wait
 static void drop_all(struct entities *es, uint32_t pid, bool uncertain)
 {
     struct table *t = &es->partitions[pid];
-    int rest = 64 - es->self->partition_bits; /* bits of a hash */
-    if (es->uses_tasks)
-        tasks__drop_range(es, (uint64_t)pid << rest, (((uint64_t)pid + 1) << rest) - 1);
+    tasks__drop_partition(es, pid);
     while (t->count > 0) {
         uint32_t i = 0;
         while (t->slots[i] == NULL)
@@ -192,4 +183,9 @@ bool partition_rest(struct entities *es, uint32_t pid, uint64_t waited_ns)
     for (uint32_t s = 0; s < table_slots(t) && quiet; s++)
         quiet = t->slots[s] == NULL || entity__pending(t->slots[s], PENDING_FOR_HANDOFF) == 0;
     return quiet;
+}
+
+struct table *entities_table(const struct entities *es, uint32_t pid)
+{
+    return &es->partitions[pid];
 }

@@ -5,7 +5,7 @@
 
 #include "node/entities/entities_impl.h"
 
-enum snapshot_use {
+enum snapshot_use : uint8_t {
     SNAPSHOT_SAVE,  /* the entity notes the wake row, as the store is about to get it */
     SNAPSHOT_TRAIL, /* without the request ids, which the trail logs (dedup/log.h) */
     /* Also has the state and the index rows of an absent entity, which exist only in memory. */
@@ -23,6 +23,17 @@ struct snapshot {
     struct troupe_bytes state, request_ids, plans, collections, index_rows;
     struct store_wake wake;
 };
+
+static inline bool snapshot_is_for_store(enum snapshot_use use)
+{
+    return use == SNAPSHOT_SAVE || use == SNAPSHOT_TRAIL;
+}
+
+/* Returns whether memory has run out while a part was written. */
+static inline bool snapshot_part_is_lost(struct troupe_bytes part)
+{
+    return part.data == NULL && part.len > 0;
+}
 
 /* Takes a snapshot of an active or stopping entity, in the arena. The index rows are valid until
  * the entity changes. Returns 0, or an error with its reason in `why`. TROUPE_ELIMIT: the state is

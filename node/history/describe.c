@@ -47,7 +47,7 @@ static struct troupe_bytes request_of(const struct troupe_ctx *ctx)
 {
     if (ctx->m != NULL && !method_is_built_in(ctx->m->method))
         return message_payload(ctx->m);
-    if (ctx->info != NULL && (errands__is_timed(ctx->info) || ctx->info->type == TROUPE_INFO_EVENT))
+    if (ctx->info != NULL && (info__is_timed(ctx->info) || ctx->info->type == TROUPE_INFO_EVENT))
         return ctx->info->payload;
     return troupe_bytes(NULL, 0);
 }

@@ -14,9 +14,6 @@ struct worker_entity;
 /* Notes the state that the running callback is about to replace, and the callback's effects. Call
  * it if the entity's code keeps a history, once the result is certain. */
 void history__note_change(struct troupe_ctx *ctx, struct troupe_bytes effects);
-/* Records the noted change, or removes the history of a deleted entity. `what` is the final
- * outcome. No entry may be staged, and e->absent must be as it was before the callback. */
-void history__record(struct troupe_ctx *ctx, int what);
 /* Notes the exception of the running callback. Its record waits for the end of any transaction. */
 void history__note_error(struct troupe_ctx *ctx, struct troupe_bytes text);
 /* Records the noted exceptions as a change. The entity must admit messages. */

@@ -94,7 +94,7 @@ static bool is_heeded(struct entities *es, struct held_note *n, uint32_t pid)
     struct troupe_bytes id = troupe_bytes(n->id, n->id_len);
     struct entity *e = table_find(&es->partitions[pid], n->hash, n->kind, id);
     if (e == NULL) { /* whoever watches it gets its view anew */
-        tables_in__tell_topic(es, n->kind, id, TOPIC_RESET);
+        publish__notify(es, n->kind, id, TOPIC_RESET);
         return true;
     }
     if (!e->tabled) {
@@ -119,7 +119,7 @@ static void review(struct entities *es, struct tables_follow *f)
         bool ours = tables_in__stands(es, pid) && !is_older(es, n->since_ns, HELD_MS) &&
                     partition__stood(es, pid, n->epoch, n->since_ns);
         if (!ours || (is_heeded(es, n, pid) && drop_soon(f, n->number)))
-            es->tables_in->kinds[n->kind].notes_n--;
+            es->maps->in->kinds[n->kind].notes_n--;
         else if (kept++ != i)
             f->held[kept - 1] = *n;
     }
@@ -130,7 +130,7 @@ static void review(struct entities *es, struct tables_follow *f)
 static void hold(struct entities *es, struct tables_follow *f, const struct store_note *note,
                  uint8_t kind, uint64_t hash)
 {
-    struct tables_kind *k = &es->tables_in->kinds[kind];
+    struct tables_kind *k = &es->maps->in->kinds[kind];
     if (k->notes_n >= 2 * STORE_NOTES_MAX)
         return;
     if (f->held_n == f->held_max) {
@@ -222,7 +222,7 @@ static void end_pass(struct entities *es, struct tables_follow *f)
 
 static void fail(struct entities *es, struct store_slot *slot)
 {
-    if (tables_in__may_tell(es, &es->tables_in->follow->told_ns))
+    if (tables_in__may_tell(es, &es->maps->in->follow->told_ns))
         log_add(es->fx, RUNTIME_WARN,
                 "cannot read or delete change records: entities may lag behind their tables", "why",
                 slot->request.errmsg, NULL);
@@ -232,7 +232,7 @@ static void fail(struct entities *es, struct store_slot *slot)
 static void looked(void *owner, struct store_slot *slot)
 {
     struct entities *es = owner;
-    struct tables_follow *f = es->tables_in->follow;
+    struct tables_follow *f = es->maps->in->follow;
     const struct store_changes *c = &slot->request.u.changes;
     if (slot->request.error != 0) {
         fail(es, slot);
@@ -299,7 +299,7 @@ static void fail_over(struct entities *es, struct tables_follow *f)
 
 void tables_follow__tick(struct entities *es)
 {
-    struct tables_follow *f = es->tables_in->follow;
+    struct tables_follow *f = es->maps->in->follow;
     uint64_t now = es->fx->now.mono_ns;
     if (f->timeline_ns != es->self->timeline_ns)
         fail_over(es, f);
@@ -322,7 +322,7 @@ static uint64_t earlier(uint64_t a, uint64_t b)
 
 uint64_t tables_follow__next_ns(const struct entities *es)
 {
-    const struct tables_follow *f = es->tables_in->follow;
+    const struct tables_follow *f = es->maps->in->follow;
     uint64_t next = slot_next_ns(es->fx, &f->look, is_wanted(es));
     next = earlier(next < f->look_ns ? f->look_ns : next, f->once_more_ns);
     next = earlier(next, slot_next_ns(es->fx, &f->drop, f->done_n > 0));
@@ -331,12 +331,12 @@ uint64_t tables_follow__next_ns(const struct entities *es)
 
 bool tables_follow__is_out(const struct entities *es)
 {
-    return es->tables_in->follow->look.out || es->tables_in->follow->drop.out;
+    return es->maps->in->follow->look.out || es->maps->in->follow->drop.out;
 }
 
 int tables_follow__init(struct entities *es)
 {
-    struct tables_follow *f = es->tables_in->follow = calloc(1, sizeof *f);
+    struct tables_follow *f = es->maps->in->follow = calloc(1, sizeof *f);
     if (f == NULL)
         return TROUPE_ENOMEM;
     slot_init(&f->look, looked, es);
@@ -347,7 +347,7 @@ int tables_follow__init(struct entities *es)
 
 void tables_follow__close(struct entities *es)
 {
-    struct tables_follow *f = es->tables_in->follow;
+    struct tables_follow *f = es->maps->in->follow;
     if (f == NULL)
         return;
     arena_close(&f->look.arena);

@@ -39,7 +39,7 @@ bool tables_in__note_tombstone(struct entity *e, const struct store_row *row,
     arena_init(&arena, 0, 0);
     if (row != NULL && state_version__unseal(row->envelope, &state_version, &window) == 0)
         receipts = receipts_of(row->plans, &arena);
-    struct entity_extra *x = entity__extra(e);
+    struct entity_maps *x = maps__ensure(e);
     struct tombstone *b = x == NULL ? NULL : malloc(sizeof *b + window.len + receipts.len);
     if (b != NULL) {
         b->stored = row != NULL;
@@ -62,7 +62,7 @@ bool tables_in__note_tombstone(struct entity *e, const struct store_row *row,
 bool tables_in__note_fresh(struct entity *e, uint32_t revision, struct troupe_bytes json,
                            struct troupe_bytes saved)
 {
-    struct entity_extra *x = entity__extra(e);
+    struct entity_maps *x = maps__ensure(e);
     struct fresh_rows *rows = x == NULL ? NULL : malloc(sizeof *rows + json.len + saved.len);
     if (rows == NULL)
         return false;
@@ -72,4 +72,31 @@ bool tables_in__note_fresh(struct entity *e, uint32_t revision, struct troupe_by
     free(x->fresh);
     x->fresh = rows;
     return true;
+}
+
+void tables_in__forget_tombstone(struct entity *e)
+{
+    struct entity_maps *own = maps__find(e);
+    if (own == NULL)
+        return;
+    free(own->tombstone);
+    own->tombstone = NULL;
+}
+
+void tables_in__forget_fresh(struct entity *e)
+{
+    struct entity_maps *own = maps__find(e);
+    if (own == NULL)
+        return;
+    free(own->fresh);
+    own->fresh = NULL;
+}
+
+void tables_in__forget_error(struct entity *e)
+{
+    struct entity_maps *own = maps__find(e);
+    if (own == NULL)
+        return;
+    free(own->rows_error);
+    own->rows_error = NULL;
 }

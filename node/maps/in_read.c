@@ -12,26 +12,26 @@ enum { ASIDE_MS = 50 };
 
 static struct tables_kind *kind_of(const struct entities *es, const struct tables_reader *r)
 {
-    return &es->tables_in->kinds[r->kind];
+    return &es->maps->in->kinds[r->kind];
 }
 
 static struct tables_reader *reader_at(const struct entities *es, size_t i)
 {
-    struct tables_kind *k = &es->tables_in->kinds[i / 2];
+    struct tables_kind *k = &es->maps->in->kinds[i / 2];
     return i % 2 == 0 ? &k->first : &k->again;
 }
 
 /* Returns how many readers can have anything to do. */
 static size_t readers_n(const struct entities *es)
 {
-    return es->tables_in->used ? es->kinds->n * 2 : 0;
+    return es->maps->in->used ? es->kinds->n * 2 : 0;
 }
 
 void tables_in__want(struct entities *es, struct entity *e, bool urgent)
 {
-    struct tables_kind *k = &es->tables_in->kinds[e->kind];
+    struct tables_kind *k = &es->maps->in->kinds[e->kind];
     struct list *queue = e->phase == ENTITY_LOADING ? &k->first.queue : &k->again.queue;
-    es->tables_in->used = true;
+    es->maps->in->used = true;
     entity__enqueue(e, QUEUE_READ, queue, urgent);
 }
 
@@ -93,7 +93,7 @@ static bool has_work(const struct entities *es, const struct tables_reader *r)
 
 static void follow_maps(struct entities *es)
 {
-    struct tables_in *in = es->tables_in;
+    struct tables_in *in = es->maps->in;
     in->maps_changes_n = es->kinds->maps_changes_n;
     in->used = true;
     for (size_t i = 0; i < es->kinds->n; i++) {
@@ -110,9 +110,9 @@ void tables_in__flush(struct entities *es)
 {
     if (es->self->phase != RUNTIME_SERVING)
         return;
-    if (es->tables_in->maps_changes_n != es->kinds->maps_changes_n)
+    if (es->maps->in->maps_changes_n != es->kinds->maps_changes_n)
         follow_maps(es);
-    if (es->tables_in->used)
+    if (es->maps->in->used)
         tables_follow__tick(es);
     for (size_t i = 0; i < readers_n(es); i++) {
         struct tables_reader *r = reader_at(es, i);
@@ -189,13 +189,13 @@ static void settle_some(struct entities *es, struct tables_reader *r)
         settle(es, r, &states[r->done_n - r->from]);
     }
     r->came = false;
-    es->loads_came_n--;
+    es->maps->came_n--;
     go_on(es, r, r->window == 0 ? (r->keys_n + 1) / 2 : r->window * 2);
 }
 
 void tables_in__go_on(struct entities *es)
 {
-    for (size_t i = 0; es->loads_came_n > 0 && i < readers_n(es); i++) {
+    for (size_t i = 0; es->maps->came_n > 0 && i < readers_n(es); i++) {
         if (reader_at(es, i)->came)
             settle_some(es, reader_at(es, i));
     }
@@ -243,7 +243,7 @@ static void done(void *owner, struct store_slot *slot)
     kind_of(es, r)->writes = read->writes;
     kind_of(es, r)->takes = read->takes;
     r->sound = r->came = true;
-    es->loads_came_n++;
+    es->maps->came_n++;
     settle_some(es, r);
 }
 
@@ -251,7 +251,7 @@ static void done(void *owner, struct store_slot *slot)
 
 uint64_t tables_in__next_ns(const struct entities *es)
 {
-    if (!es->tables_in->used || es->self->phase != RUNTIME_SERVING)
+    if (!es->maps->in->used || es->self->phase != RUNTIME_SERVING)
         return UINT64_MAX;
     uint64_t next = tables_follow__next_ns(es);
     for (size_t i = 0; i < readers_n(es); i++) {
@@ -281,7 +281,7 @@ int tables_in__init(struct entities *es)
     in->kinds = arena_calloc(es->self->arena, es->kinds->max + 1, sizeof *in->kinds);
     if (in->kinds == NULL)
         return TROUPE_ENOMEM;
-    es->tables_in = in;
+    es->maps->in = in;
     for (size_t i = 0; i < es->kinds->max * 2; i++) {
         struct tables_reader *r = reader_at(es, i);
         slot_init(&r->slot, done, es);
@@ -297,7 +297,7 @@ int tables_in__init(struct entities *es)
 
 void tables_in__close(struct entities *es)
 {
-    if (es->tables_in == NULL)
+    if (es->maps->in == NULL)
         return;
     for (size_t i = 0; i < es->kinds->max * 2; i++) {
         arena_close(&reader_at(es, i)->slot.arena);

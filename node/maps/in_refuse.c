@@ -19,7 +19,7 @@ static bool would_change(const struct kind *k, const struct message *m)
  * the map is not known, the read that begins a take finds out. */
 static bool may_take(const struct entities *es, const struct message *m)
 {
-    const struct tables_kind *k = &es->tables_in->kinds[m->kind];
+    const struct tables_kind *k = &es->maps->in->kinds[m->kind];
     return !method_has(m->method, BUILT_IN_NO_STATE) &&
            (k->takes || !tables_in__knows_map(k) || (k->writes && message_is_of_entity(m)));
 }
@@ -49,7 +49,7 @@ static bool is_new_change(const struct entities *es, const struct entity *e,
 /* Returns whether the tombstone of an entity without a state knows the message. */
 static bool was_executed(const struct entities *es, const struct entity *e, const struct message *m)
 {
-    const struct tombstone *b = e->extra->tombstone;
+    const struct tombstone *b = maps__peek(e)->tombstone;
     struct dedup_time time = dedup_time(es, e);
     struct dedup *window = NULL;
     struct plans *receipts = NULL;
@@ -100,7 +100,7 @@ static void refuse_change(struct entities *es, const struct entity *e, struct me
     const struct kind *k = &es->kinds->all[e->kind];
     const char *kind = k->def->name, *method = kind_method_name(k, m->method);
     if (message_is_of_entity(m) &&
-        tables_in__may_tell(es, &es->tables_in->kinds[e->kind].refused_told_ns))
+        tables_in__may_tell(es, &es->maps->in->kinds[e->kind].refused_told_ns))
         log_add(es->fx, RUNTIME_WARN,
                 "a message was rejected: its receiver is table-backed and read-only", "entity",
                 entity__name(es, e), "method", method, NULL);
@@ -133,7 +133,7 @@ static void refuse_failed(struct entities *es, const struct entity *e, struct me
                           MAY_HAVE_RUN(FAULT),
                           "%.100s cannot be read from its tables: %s. Fix the rows, the node's "
                           "privileges or the map of %s (`troupe map check`)",
-                          entity__name(es, e), e->extra->rows_error, kind);
+                          entity__name(es, e), maps__peek(e)->rows_error, kind);
     else /* the sender of a durable send keeps it, and tries again */
         message_refuse_as(
             es->calls, m,
@@ -141,7 +141,7 @@ static void refuse_failed(struct entities *es, const struct entity *e, struct me
             MAY_HAVE_RUN(FAULT),
             "the rows of %.100s do not form a valid state: %s. Fix the rows or the map "
             "of %s (`troupe map check`)",
-            entity__name(es, e), e->extra->rows_error, kind);
+            entity__name(es, e), maps__peek(e)->rows_error, kind);
 }
 
 /* Answers for an entity whose rows make no state. */

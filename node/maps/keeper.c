@@ -39,7 +39,7 @@ static void wait_for(struct entities *es, struct entity *e, struct message *m, c
 /* Returns whether an entity that runs as a new one may turn out to be the tables': a map is new. */
 static bool is_unsettled(const struct entities *es, const struct entity *e)
 {
-    const struct tables_kind *k = &es->tables_in->kinds[e->kind];
+    const struct tables_kind *k = &es->maps->in->kinds[e->kind];
     return e->absent && entity__is_clean(e) &&
            (k->asks || k->map != es->kinds->all[e->kind].map || e->reading ||
             e->queue == QUEUE_READ);
@@ -74,7 +74,7 @@ static void stop(struct entities *es, struct entity *e, struct message *m, bool 
 
 static void give_back(struct entities *es, struct entity *e, struct message *m, bool discard)
 {
-    const struct tables_kind *k = &es->tables_in->kinds[e->kind];
+    const struct tables_kind *k = &es->maps->in->kinds[e->kind];
     bool provisional = keeper__is_provisional(es, e),
          writes = k->writes || !tables_in__knows_map(k);
     overflow__expire(es, e);

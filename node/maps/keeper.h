@@ -26,6 +26,7 @@
 
 #include "keeper.pb-c.h"
 #include "node/entities/entities_impl.h"
+#include "node/maps/maps.h"
 
 enum {
     KEEPER_FLIGHTS = 4, /* most store requests in flight */
@@ -149,11 +150,6 @@ void keeper__refuse_lossy(struct entities *es, const struct keeper_move *mv, str
 
 /* ---- keeper_provisional.c ---- */
 
-/* Marks the entity's current version as provisional. Does nothing if the mark cannot be stored. */
-void keeper__loosen(struct entities *es, struct entity *e);
-/* Returns whether the entity is provisional and has no unfinished call, reply or send, and no
- * task that outlives its deletion. */
-bool keeper__is_provisional(const struct entities *es, const struct entity *e);
 /* Removes the provisional mark, which is stored as a receipt, from the plans. */
 struct plans;
 void keeper__unmark(struct plans *p);

@@ -96,7 +96,7 @@ static struct troupe_bytes expected_json(struct troupe_ctx *ctx)
 /* False: out of memory. */
 static bool begin_move(struct entities *es, struct entity *e, struct message *m, bool discard)
 {
-    const struct tables_kind *k = &es->tables_in->kinds[e->kind];
+    const struct tables_kind *k = &es->maps->in->kinds[e->kind];
     uint32_t pid = entity__pid(es, e);
     struct keeper_move *mv = NULL;
     struct troupe_ctx ctx;
@@ -209,4 +209,17 @@ bool keeper__list_plans(const struct entities *es, const struct entity *e, struc
     for (const struct plan_send *s = NULL; good && (s = plans_send_after(p, s)) != NULL;)
         good = add(reply, say_send(arena, s));
     return good;
+}
+
+bool keeper__takes_stop(struct entities *es, struct entity *e)
+{
+    if (!e->moving && !(list_is_empty(&e->mailbox) && es->self->phase == RUNTIME_SERVING &&
+                        keeper__is_provisional(es, e)))
+        return false;
+    INVARIANT(e->io == IO_NONE);
+    if (e->phase == ENTITY_ACTIVE)
+        entity__move(es, e, ENTITY_STOPPING);
+    entity__set_moving(e, true);
+    entity__enqueue(e, QUEUE_GIVE_BACK, &es->maps->keepers->stopped, false);
+    return true;
 }

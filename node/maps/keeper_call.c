@@ -105,9 +105,9 @@ struct keeper_move *keeper__queue(struct entities *es, struct entity *e, struct 
         m->kept_in = mv;
     }
     /* Somebody's ordinary call does not wait behind the thousands of an operator. */
-    list_push(m == NULL ? es->keepers->queue.next : &es->keepers->queue, &mv->link);
-    es->keepers->moves_n++;
-    es->keepers->may_send = true;
+    list_push(m == NULL ? es->maps->keepers->queue.next : &es->maps->keepers->queue, &mv->link);
+    es->maps->keepers->moves_n++;
+    es->maps->keepers->may_send = true;
     entity__begin_io(e, IO_KEEPER);
     return mv;
 }

@@ -25,8 +25,8 @@ static struct message *take_call(struct entities *es, struct keeper_move *mv)
 
 static void free_move(struct entities *es, struct keeper_move *mv)
 {
-    INVARIANT(mv->m == NULL && es->keepers->moves_n > 0);
-    es->keepers->moves_n--;
+    INVARIANT(mv->m == NULL && es->maps->keepers->moves_n > 0);
+    es->maps->keepers->moves_n--;
     arena_close(&mv->arena);
     free(mv);
 }
@@ -83,7 +83,7 @@ void keeper__lost(struct entities *es, struct keeper_move *mv)
 
 static void tell_topic(struct entities *es, const struct keeper_move *mv, enum topic_method method)
 {
-    tables_in__tell_topic(es, mv->kind, mv->row.key.id, method);
+    publish__notify(es, mv->kind, mv->row.key.id, method);
 }
 
 static void taken(struct entities *es, struct entity *e, const struct keeper_move *mv)
@@ -91,7 +91,7 @@ static void taken(struct entities *es, struct entity *e, const struct keeper_mov
     const struct store_row *row = &mv->row;
     bool stands = tables_in__stands(es, row->key.pid) &&
                   partition__stood(es, row->key.pid, row->epoch, mv->made_ns);
-    es->keepers->taken_n++;
+    es->maps->keepers->taken_n++;
     tables_in__forget_tombstone(e);
     if (!stands || !is_wanted(e, mv)) {
         if (row->wake.due_ms != 0 && stands) /* the next look at the store may be a minute away */
@@ -105,7 +105,7 @@ static void taken(struct entities *es, struct entity *e, const struct keeper_mov
     char id[NAME_ID_BYTES_MAX];                      /* a start that fails may free the entity */
     struct troupe_bytes name = troupe_bytes(memcpy(id, e->id, e->id_len), e->id_len);
     entity__start(es, e, row, 0);
-    tables_in__tell_topic(es, mv->kind, name, TOPIC_REREAD); /* a last change by SQL is news */
+    publish__notify(es, mv->kind, name, TOPIC_REREAD); /* a last change by SQL is news */
 }
 
 static void given_back(struct entities *es, struct entity *e, const struct keeper_move *mv)
@@ -115,13 +115,19 @@ static void given_back(struct entities *es, struct entity *e, const struct keepe
         log_add(es->fx, RUNTIME_WARN,
                 "dropped the delayed or parked messages of an entity that was given back", "entity",
                 entity__name(es, e), NULL);
-    es->keepers->given_back_n++;
+    es->maps->keepers->given_back_n++;
     tell_topic(es, mv, TOPIC_RESET); /* the rows may make another view */
     if (p != NULL) {                 /* so that nobody is asked to wake it */
         plans_drop_planned(entity__plans(e));
         planning__try(e, 0);
     }
     start_over(es, e, mv);
+}
+
+static void reset_attempts(struct entity *e)
+{
+    if (maps__find(e) != NULL)
+        maps__find(e)->move_attempts = 0;
 }
 
 void keeper__moved(struct entities *es, struct keeper_move *mv)
@@ -136,8 +142,7 @@ void keeper__moved(struct entities *es, struct keeper_move *mv)
     else if (m != NULL)
         keeper__reply(es, NULL, m, &reply);
     entity__end_io(e);
-    if (e->extra != NULL)
-        e->extra->move_attempts = 0;
+    reset_attempts(e);
     if (e->phase == ENTITY_DROPPED)
         entity__free(es, e);
     else if (mv->to_troupe)
@@ -152,7 +157,7 @@ void keeper__moved(struct entities *es, struct keeper_move *mv)
 /* Counts the attempt. Returns how many have failed in a row. */
 static uint32_t count_attempt(struct entity *e)
 {
-    struct entity_extra *x = entity__extra(e);
+    struct entity_maps *x = maps__ensure(e);
     if (x != NULL && x->move_attempts < UINT8_MAX)
         x->move_attempts++;
     return x == NULL ? UINT8_MAX : x->move_attempts;
@@ -219,9 +224,9 @@ void keeper__not_moved(struct entities *es, struct keeper_move *mv, enum store_k
     uint32_t attempts = count_attempt(e);
     bool again = end == STORE_KEEPER_CHANGED && attempts <= ATTEMPTS_MAX;
     if (end == STORE_KEEPER_CHANGED && !mv->to_troupe)
-        es->tables_in->kinds[mv->kind].asks = true; /* the map may be another one */
-    if (mv->asked && !again && e->extra != NULL)
-        e->extra->move_attempts = 0;
+        es->maps->in->kinds[mv->kind].asks = true; /* the map may be another one */
+    if (mv->asked && !again)
+        reset_attempts(e);
     if (mv->m != NULL && again) /* before the entity is looked at: it is wanted */
         mailbox__put_back(es, e, take_call(es, mv));
     entity__end_io(e);
@@ -233,7 +238,7 @@ void keeper__not_moved(struct entities *es, struct keeper_move *mv, enum store_k
         pause_taking(es, e, attempts);
     mv->e = NULL;
     if (mv->m != NULL && end == STORE_KEEPER_BEHIND) {
-        list_push(&es->keepers->refused, &mv->link);
+        list_push(&es->maps->keepers->refused, &mv->link);
         return;
     }
     if (mv->m != NULL && end == STORE_KEEPER_DIFFERS)
@@ -247,7 +252,7 @@ void keeper__not_moved(struct entities *es, struct keeper_move *mv, enum store_k
 void keeper__tell_behind(struct entities *es, struct keeper_move *mv,
                          const struct store_behind *answer)
 {
-    const struct tables_kind *k = &es->tables_in->kinds[mv->kind];
+    const struct tables_kind *k = &es->maps->in->kinds[mv->kind];
     const char *kind = es->kinds->all[mv->kind].def->name;
     struct message *m = take_call(es, mv);
     char refusal[REFUSAL_BYTES] = "";

@@ -28,7 +28,7 @@ static struct keeper_move *move_at(struct list *l)
 
 static void repeat_later(struct entities *es, struct keeper_move *mv)
 {
-    struct keepers *ks = es->keepers;
+    struct keepers *ks = es->maps->keepers;
     if (list_is_empty(&ks->again))
         ks->again_ns = es->fx->now.mono_ns + effects_backoff(es->fx, ks->failures++);
     list_push(&ks->again, &mv->link);
@@ -55,7 +55,7 @@ static bool has_flight(const struct keepers *ks, uint8_t kind)
  * many. */
 static uint32_t gather(struct entities *es, struct keeper_flight *f)
 {
-    struct keepers *ks = es->keepers;
+    struct keepers *ks = es->maps->keepers;
     const struct keeper_move *first = NULL;
     uint32_t n = 0, most = ks->window;
     size_t bytes = 0;
@@ -113,7 +113,7 @@ static void send(struct entities *es, struct keeper_flight *f, uint32_t n)
 
 static void adapt_batch_size(struct entities *es, const struct store_slot *slot)
 {
-    struct keepers *ks = es->keepers;
+    struct keepers *ks = es->maps->keepers;
     uint64_t took_ns = es->fx->now.mono_ns - slot->sent_ns + 1, n = slot->request.u.keeper.rows_n;
     uint64_t fit = n * REQUEST_MS * NS_PER_MS / took_ns;
     if (n < ks->window && (fit >= n || n < ROWS_MIN)) /* says nothing of a full one */
@@ -152,7 +152,7 @@ static void answered(struct entities *es, struct keeper_move *mv,
         copy_reason(why, answer->found);
     } else if (end == STORE_KEEPER_DIFFERS &&
                (end = keeper__verify(es, mv, answer->found)) == STORE_KEEPER_MOVED) {
-        list_push(&es->keepers->queue, &mv->link);
+        list_push(&es->maps->keepers->queue, &mv->link);
         return;
     }
     if (end == STORE_KEEPER_MOVED)
@@ -173,10 +173,10 @@ static void failed(struct entities *es, struct keeper_move *mv, const struct sto
         mv->doubt_until_ns = entities__note_doubt(es) + DOUBT_MS * NS_PER_MS;
     if (refused && n > 1) {
         mv->rows_max = (n + 1) / 2;
-        list_push(&es->keepers->queue, &mv->link);
+        list_push(&es->maps->keepers->queue, &mv->link);
     } else if (refused && mv->to.verify && mv->to.discard) { /* `in` fails: nothing can be listed */
         mv->to.verify = false;
-        list_push(&es->keepers->queue, &mv->link);
+        list_push(&es->maps->keepers->queue, &mv->link);
     } else if (mv->doubt_until_ns == 0) {
         keeper__not_moved(es, mv, STORE_KEEPER_BUSY, request->errmsg);
     } else if (refused && !is_in_doubt(es, mv)) {
@@ -205,9 +205,9 @@ static void done(void *owner, struct store_slot *slot)
             answered(es, mv, &keeper->moves[i]);
         }
     }
-    es->keepers->may_send = true;
-    if (list_is_empty(&es->keepers->again))
-        es->keepers->failures = 0;
+    es->maps->keepers->may_send = true;
+    if (list_is_empty(&es->maps->keepers->again))
+        es->maps->keepers->failures = 0;
 }
 
 /* ---- why rows are behind ---- */
@@ -226,7 +226,7 @@ static void told_why(void *owner, struct store_slot *slot)
 {
     struct entities *es = owner;
     struct list *node;
-    while ((node = list_pop(&es->keepers->why.moves)) != NULL)
+    while ((node = list_pop(&es->maps->keepers->why.moves)) != NULL)
         keeper__tell_behind(es, move_at(node),
                             slot->request.error == 0 ? &slot->request.u.behind : NULL);
 }
@@ -235,7 +235,7 @@ static void told_why(void *owner, struct store_slot *slot)
 
 void keeper__flush(struct entities *es)
 {
-    struct keepers *ks = es->keepers;
+    struct keepers *ks = es->maps->keepers;
     for (struct entity *e; (e = entity__pop(&ks->stopped)) != NULL;)
         keeper__give_back(es, e);
     if (ks->moves_n == 0)
@@ -259,7 +259,7 @@ void keeper__flush(struct entities *es)
 
 uint64_t keeper__next_ns(const struct entities *es)
 {
-    const struct keepers *ks = es->keepers;
+    const struct keepers *ks = es->maps->keepers;
     bool now = !list_is_empty(&ks->stopped) || (!list_is_empty(&ks->refused) && !ks->why.slot.out);
     now |= ks->may_send && !list_is_empty(&ks->queue);
     return now ? es->fx->now.mono_ns : list_is_empty(&ks->again) ? UINT64_MAX : ks->again_ns;
@@ -267,12 +267,12 @@ uint64_t keeper__next_ns(const struct entities *es)
 
 bool keeper__is_out(const struct entities *es)
 {
-    return es->keepers->moves_n > 0 || !list_is_empty(&es->keepers->stopped);
+    return es->maps->keepers->moves_n > 0 || !list_is_empty(&es->maps->keepers->stopped);
 }
 
 int keeper__init(struct entities *es)
 {
-    struct keepers *ks = es->keepers = arena_calloc(es->self->arena, 1, sizeof *ks);
+    struct keepers *ks = es->maps->keepers = arena_calloc(es->self->arena, 1, sizeof *ks);
     if (ks == NULL)
         return TROUPE_ENOMEM;
     list_init(&ks->stopped);
@@ -304,7 +304,7 @@ static void free_moves(struct entities *es, struct list *moves)
 
 void keeper__close(struct entities *es)
 {
-    struct keepers *ks = es->keepers;
+    struct keepers *ks = es->maps->keepers;
     if (ks == NULL)
         return;
     for (int i = 0; i <= KEEPER_FLIGHTS; i++) {

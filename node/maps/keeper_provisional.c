@@ -45,7 +45,7 @@ bool keeper__is_provisional(const struct entities *es, const struct entity *e)
 
 void keeper__update_mark(struct entities *es, struct entity *e)
 {
-    const struct tables_kind *k = &es->tables_in->kinds[e->kind];
+    const struct tables_kind *k = &es->maps->in->kinds[e->kind];
     const struct plan_receipt *mark = find_mark(entity__plans(e));
     if ((e->tombstone || e->absent) && k->takes && !k->writes)
         keeper__loosen(es, e);
@@ -60,4 +60,10 @@ bool keeper__limit_wake(const struct entities *es, const struct entity *e, struc
         return false;
     wake->due_ms = due_ms;
     return true;
+}
+
+uint64_t keeper__idle_ns(const struct entity *e)
+{
+    return earlier_ns(e->used_ns + PROVISIONAL_IDLE_MS * NS_PER_MS,
+                      e->dirty_ns + PROVISIONAL_MS_MAX * NS_PER_MS);
 }

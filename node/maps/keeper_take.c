@@ -41,15 +41,15 @@ static bool make_row(struct troupe_ctx *ctx, const struct offer *o, bool asked,
 {
     struct entities *es = ctx->es;
     struct entity *e = ctx->e;
-    const struct tombstone *tombstone = e->extra->tombstone;
-    bool writes = es->tables_in->kinds[e->kind].writes;
+    const struct tombstone *tombstone = maps__peek(e)->tombstone;
+    bool writes = es->maps->in->kinds[e->kind].writes;
     entity__number_take(es, e, tombstone == NULL ? 0 : tombstone->version, o->gone);
     struct plans *plans = planning__plans(e);
     if (plans == NULL)
         return false;
     plans_keep(plans, e->version);
     plans->taken = true;
-    store_fingerprint_of(e->extra->fresh->json, plans->fingerprint);
+    store_fingerprint_of(maps__peek(e)->fresh->json, plans->fingerprint);
     if (!asked && (o->gone || !writes))
         keeper__loosen(es, e);
     if (save__capture(es, e, &es->scratch, row, ctx->crash, sizeof ctx->crash) != 0)
@@ -67,9 +67,9 @@ static struct store_keeper_move make_checks(struct troupe_ctx *ctx, const struct
                                             const struct message *m, const struct store_row *row)
 {
     struct entities *es = ctx->es;
-    struct store_keeper_move to = {.was = ctx->e->extra->fresh->json};
+    struct store_keeper_move to = {.was = maps__peek(ctx->e)->fresh->json};
     bool discard = method_has(m->method, BUILT_IN_MOVES) && keeper__request(m).discard;
-    to.verify = es->tables_in->kinds[ctx->e->kind].writes && !o->gone && !discard;
+    to.verify = es->maps->in->kinds[ctx->e->kind].writes && !o->gone && !discard;
     if (!to.verify)
         return to;
     struct store_row read = *row;
@@ -85,7 +85,7 @@ static struct store_keeper_move make_checks(struct troupe_ctx *ctx, const struct
 static bool begin_move(struct entities *es, struct entity *e, struct message *m,
                        const struct store_row *row, struct store_keeper_move to)
 {
-    const struct fresh_rows *rows = e->extra->fresh;
+    const struct fresh_rows *rows = maps__peek(e)->fresh;
     bool asked = method_has(m->method, BUILT_IN_MOVES);
     struct keeper_move *mv = keeper__queue(es, e, asked ? m : NULL, row, to);
     if (mv == NULL)
@@ -111,7 +111,7 @@ static void crash(struct troupe_ctx *ctx, struct message *m)
 
 static void offer(struct entities *es, struct entity *e, struct message *m)
 {
-    const struct fresh_rows *rows = e->extra->fresh;
+    const struct fresh_rows *rows = maps__peek(e)->fresh;
     struct troupe_ctx ctx;
     struct store_row row;
     context__open(&ctx, es, e, NULL);
@@ -142,7 +142,7 @@ static void offer(struct entities *es, struct entity *e, struct message *m)
 void keeper__take(struct entities *es, struct entity *e, struct message *m)
 {
     INVARIANT(e->tabled && entity__is_clean(e));
-    const struct fresh_rows *rows = e->extra == NULL ? NULL : e->extra->fresh;
+    const struct fresh_rows *rows = maps__peek(e)->fresh;
     if (rows == NULL) {
         read_anew(es, e, m);
     } else if (rows->json.len == 0 && method_has(m->method, BUILT_IN_MOVES)) {

@@ -35,12 +35,12 @@ struct map_fit {
 
 static bool is_outdated(const struct entities *es)
 {
-    return es->kinds->maps_n > 0 && es->tables_in->fit->answered_n != es->kinds->maps_changes_n;
+    return es->kinds->maps_n > 0 && es->maps->in->fit->answered_n != es->kinds->maps_changes_n;
 }
 
 static bool make_kinds(struct entities *es)
 {
-    struct map_fit *f = es->tables_in->fit;
+    struct map_fit *f = es->maps->in->fit;
     if (f->kinds != NULL)
         return true;
     f->kinds = calloc(es->kinds->max + 1, sizeof *f->kinds);
@@ -52,7 +52,7 @@ static bool make_kinds(struct entities *es)
 static void done(void *owner, struct store_slot *slot)
 {
     struct entities *es = owner;
-    struct map_fit *f = es->tables_in->fit;
+    struct map_fit *f = es->maps->in->fit;
     if (slot->request.error != 0 || !make_kinds(es)) {
         slot_failed(es->fx, slot);
         return;
@@ -75,7 +75,7 @@ static bool wants_maps(const struct entities *es)
 
 void map_fit__tick(struct entities *es)
 {
-    struct map_fit *f = es->tables_in->fit;
+    struct map_fit *f = es->maps->in->fit;
     if (!wants_maps(es) || !slot_is_free(es->fx, &f->slot))
         return;
     f->asked_n = es->kinds->maps_changes_n;
@@ -86,25 +86,24 @@ void map_fit__tick(struct entities *es)
 
 static uint64_t wait_end_ns(const struct entities *es)
 {
-    return es->tables_in->fit->slot.sent_ns + MAP_FIT_WAIT_MS * NS_PER_MS;
+    return es->maps->in->fit->slot.sent_ns + MAP_FIT_WAIT_MS * NS_PER_MS;
 }
 
 bool map_fit__is_awaited(const struct entities *es)
 {
-    const struct store_slot *slot = &es->tables_in->fit->slot;
+    const struct store_slot *slot = &es->maps->in->fit->slot;
     return slot->out && slot->failures == 0 && es->fx->now.mono_ns < wait_end_ns(es);
 }
 
 uint64_t map_fit__next_ns(const struct entities *es)
 {
-    return map_fit__is_awaited(es)
-               ? wait_end_ns(es)
-               : slot_next_ns(es->fx, &es->tables_in->fit->slot, wants_maps(es));
+    return map_fit__is_awaited(es) ? wait_end_ns(es)
+                                   : slot_next_ns(es->fx, &es->maps->in->fit->slot, wants_maps(es));
 }
 
 bool map_fit__is_out(const struct entities *es)
 {
-    return es->tables_in->fit->slot.out;
+    return es->maps->in->fit->slot.out;
 }
 
 /* ---- comparing ---- */
@@ -121,7 +120,7 @@ static const struct store_map *find_map(const struct map_fit *f, const struct ki
 static bool find_reads(const struct entities *es, const struct kind *k, struct arena *arena,
                        struct map_read **reads)
 {
-    const struct map_fit *f = es->tables_in->fit;
+    const struct map_fit *f = es->maps->in->fit;
     const struct store_map *stored = find_map(f, k);
     struct sqlmap_mistake mistake;
     *reads = NULL;
@@ -175,14 +174,14 @@ static bool find_suspects(const struct entities *es, const struct kind *k,
 
 static bool has_map(const struct entities *es, const struct kind *k)
 {
-    const struct store_map *stored = find_map(es->tables_in->fit, k);
+    const struct store_map *stored = find_map(es->maps->in->fit, k);
     return !is_outdated(es) || (stored != NULL && stored->revision == k->map);
 }
 
 int map_fit__check(struct entities *es, const struct kind *k, struct troupe_bytes json,
                    char why[JSON_WHY_BYTES])
 {
-    struct map_fit *f = es->tables_in->fit;
+    struct map_fit *f = es->maps->in->fit;
     struct map_misfit misfit;
     if (!has_map(es, k)) {
         snprintf(why, JSON_WHY_BYTES, "its owner has not loaded the kind's map yet");
@@ -260,14 +259,14 @@ bool map_fit__drops_unnoticed(const struct entities *es, const struct kind *k,
 
 bool map_fit__has_held(const struct entities *es, size_t kind)
 {
-    return es->tables_in->fit->kinds != NULL && es->tables_in->fit->kinds[kind].has_held;
+    return es->maps->in->fit->kinds != NULL && es->maps->in->fit->kinds[kind].has_held;
 }
 
 /* ---- the part ---- */
 
 int map_fit__init(struct entities *es)
 {
-    struct map_fit *f = es->tables_in->fit = arena_calloc(es->self->arena, 1, sizeof *f);
+    struct map_fit *f = es->maps->in->fit = arena_calloc(es->self->arena, 1, sizeof *f);
     if (f == NULL)
         return TROUPE_ENOMEM;
     slot_init(&f->slot, done, es);
@@ -277,7 +276,7 @@ int map_fit__init(struct entities *es)
 
 void map_fit__close(struct entities *es)
 {
-    struct map_fit *f = es->tables_in == NULL ? NULL : es->tables_in->fit;
+    struct map_fit *f = es->maps->in == NULL ? NULL : es->maps->in->fit;
     if (f == NULL)
         return;
     for (size_t i = 0; f->kinds != NULL && i <= es->kinds->max; i++)

@@ -5,20 +5,16 @@
 #define TROUPE_NODE_MAPS_MAP_FIT_H
 
 #include "node/entities/entities_impl.h"
+#include "node/maps/maps.h"
 #include "proto/json/json.h"
 #include "proto/map/reads.h"
 
 /* Returns 0 or TROUPE_ENOMEM. Call map_fit__close even after a failure. */
 int map_fit__init(struct entities *es);
 void map_fit__close(struct entities *es);
-/* Asks the store for the maps' files if they have changed. */
-void map_fit__tick(struct entities *es);
 uint64_t map_fit__next_ns(const struct entities *es);
 bool map_fit__is_out(const struct entities *es);
 
-/* Returns whether the node is about to receive changed maps. New saves should wait for that. The
- * wait is short: it ends at the first failure or after MAP_FIT_WAIT_MS. */
-bool map_fit__is_awaited(const struct entities *es);
 /* Returns 0 if `out` may run on the state. Errors, described in `why`: TROUPE_EINVAL (a misfit),
  * TROUPE_EUNAVAILABLE (the node has not received the map yet), TROUPE_ENOMEM. */
 int map_fit__check(struct entities *es, const struct kind *k, struct troupe_bytes json,

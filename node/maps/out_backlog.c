@@ -55,7 +55,7 @@ void behind__write_refusal(const struct store_behind_kind *from, char text[REFUS
 
 static void take_counts(struct entities *es, const struct store_behind *answer)
 {
-    struct behind_kind *all = es->behind->kinds;
+    struct behind_kind *all = es->maps->behind->kinds;
     uint64_t now_ns = es->fx->now.mono_ns;
     for (size_t i = 0; i < es->kinds->n; i++)
         all[i] = (struct behind_kind){.told_ns = all[i].told_ns};
@@ -86,8 +86,8 @@ static void take_counts(struct entities *es, const struct store_behind *answer)
 
 static const struct behind_kind *counts_of(const struct entities *es, size_t kind)
 {
-    bool known = es->behind->kinds != NULL && es->kinds->all[kind].map != 0;
-    return known ? &es->behind->kinds[kind] : NULL;
+    bool known = es->maps->behind->kinds != NULL && es->kinds->all[kind].map != 0;
+    return known ? &es->maps->behind->kinds[kind] : NULL;
 }
 
 const char *behind_refusal(const struct entities *es, size_t kind)
@@ -104,7 +104,7 @@ uint64_t behind_conflicts(const struct entities *es, size_t kind)
 
 void behind__stats(const struct entities *es, struct runtime_stats *stats)
 {
-    stats->tables_given = es->tables_given_n;
+    stats->tables_given = es->maps->given_n;
     for (size_t i = 0; i < es->kinds->n; i++) {
         const struct behind_kind *k = counts_of(es, i);
         if (k == NULL)
@@ -188,7 +188,7 @@ static bool prepare(struct entities *es, struct arena *arena, struct store_row *
 
 static void rest(struct entities *es, uint64_t least_ms)
 {
-    struct behind *b = es->behind;
+    struct behind *b = es->maps->behind;
     uint64_t now_ns = es->fx->now.mono_ns, least_ns = least_ms * NS_PER_MS;
     uint64_t ns = (now_ns - b->began_ns) * (es->saves_used > 0 ? SAVES_FIRST : 1);
     b->next_ns = now_ns + (ns > least_ns ? ns : least_ns);
@@ -204,7 +204,7 @@ static uint64_t count_all(const struct store_behind *answer)
 
 static void looked(struct entities *es, struct store_slot *slot)
 {
-    struct behind *b = es->behind;
+    struct behind *b = es->maps->behind;
     struct store_behind answer = slot->request.u.behind;
     uint64_t now_ns = es->fx->now.mono_ns, share_ns = (now_ns - b->began_ns) * COUNTS_SHARE;
     if (answer.counts) {
@@ -258,7 +258,7 @@ static void done(void *owner, struct store_slot *slot)
 
 uint64_t behind__next_ns(const struct entities *es)
 {
-    const struct behind *b = es->behind;
+    const struct behind *b = es->maps->behind;
     bool wanted =
         es->kinds->maps_n > 0 && es->self->phase == RUNTIME_SERVING && !map_fit__is_awaited(es);
     uint64_t free_ns = slot_next_ns(es->fx, &b->slot, wanted);
@@ -267,7 +267,7 @@ uint64_t behind__next_ns(const struct entities *es)
 
 void behind__tick(struct entities *es)
 {
-    struct behind *b = es->behind;
+    struct behind *b = es->maps->behind;
     uint64_t now_ns = es->fx->now.mono_ns;
     if (es->kinds->maps_n == 0 || behind__next_ns(es) > now_ns)
         return;
@@ -293,12 +293,12 @@ void behind__tick(struct entities *es)
 
 bool behind_is_out(const struct entities *es)
 {
-    return es->behind->slot.out || map_fit__is_out(es);
+    return es->maps->behind->slot.out || map_fit__is_out(es);
 }
 
 int behind__init(struct entities *es)
 {
-    struct behind *b = es->behind = arena_calloc(es->self->arena, 1, sizeof *b);
+    struct behind *b = es->maps->behind = arena_calloc(es->self->arena, 1, sizeof *b);
     if (b == NULL)
         return TROUPE_ENOMEM;
     slot_init(&b->slot, done, es);
@@ -308,8 +308,8 @@ int behind__init(struct entities *es)
 
 void behind__close(struct entities *es)
 {
-    if (es->behind == NULL)
+    if (es->maps->behind == NULL)
         return;
-    arena_close(&es->behind->slot.arena);
-    free(es->behind->kinds);
+    arena_close(&es->maps->behind->slot.arena);
+    free(es->maps->behind->kinds);
 }

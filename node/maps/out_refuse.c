@@ -16,7 +16,7 @@ bool tables_out__may_refuse(const struct entities *es, uint8_t kind)
 {
     if (!tables_in__applies(es, kind))
         return false;
-    const struct tables_kind *k = &es->tables_in->kinds[kind];
+    const struct tables_kind *k = &es->maps->in->kinds[kind];
     return k->writes || !tables_in__knows_map(k);
 }
 

@@ -9,7 +9,7 @@
 
 void rows_warning__set(struct entity *e, struct troupe_bytes text)
 {
-    struct entity_extra *x = text.len == 0 ? e->extra : entity__extra(e);
+    struct entity_maps *x = text.len == 0 ? maps__find(e) : maps__ensure(e);
     if (x == NULL)
         return;
     free(x->rows_warning);
@@ -47,11 +47,16 @@ void rows_warning__attach(const struct entities *es, const struct entity *e, str
 {
     const struct kind *k = &es->kinds->all[e->kind];
     struct rpc_result *result = &m->request->reply.results[m->index];
-    if (k->map == 0 || e->tabled || result->status != TROUPE_OK ||
+    if (rows_warning__of(e) == NULL || k->map == 0 || e->tabled || result->status != TROUPE_OK ||
         result->ack != TROUPE_ACK_DURABLE || (m->ack != TROUPE_ACK_DURABLE && !is_write(k, m)))
         return;
     result->message = arena_copy(m->request->arena, troupe_bytes_of(rows_warning__of(e)));
     if (result->message.data == NULL)
         result->message =
             troupe_bytes_of("rows refused: no memory for the reason (rpc-memory-max)");
+}
+
+const char *rows_warning__of(const struct entity *e)
+{
+    return maps__peek(e)->rows_warning;
 }

@@ -8,32 +8,15 @@
 #include "node/entities/dedup/archive.h"
 #include "node/entities/format/format.h"
 #include "node/entities/persist/deletion.h"
+#include "node/maps/rows_warning.h"
 #include "node/ops/entity/purge.h"
 #include "node/ops/entity/replace.h"
 #include "node/plans/entity/planning.h"
 #include "node/workers/entity/errand.h"
 
-void tables_in__tell_topic(struct entities *es, uint8_t kind, struct troupe_bytes id,
-                           enum topic_method method)
-{
-    struct troupe_bytes of = es->kinds->all[kind].name, none = {NULL, 0};
-    char name[NAME_ID_BYTES_MAX];
-    if (of.len + 1 + id.len > sizeof name) /* too long for a topic */
-        return;
-    memcpy(name, of.data, of.len);
-    name[of.len] = ':';
-    if (id.len > 0)
-        memcpy(name + of.len + 1, id.data, id.len);
-    struct troupe_bytes topic = troupe_bytes(name, of.len + 1 + id.len);
-    struct letter *l = letter_new(es->calls, MESSAGE_CAST, KIND_TOPIC, (uint8_t)method,
-                                  name_hash(of, id), topic, none, none);
-    if (l != NULL)
-        calls_post(es->calls, &l->m);
-}
-
 static void tell_topic(struct entities *es, const struct entity *e, enum topic_method method)
 {
-    tables_in__tell_topic(es, e->kind, troupe_bytes(e->id, e->id_len), method);
+    publish__notify(es, e->kind, troupe_bytes(e->id, e->id_len), method);
 }
 
 /* ---- who keeps it ---- */
@@ -134,7 +117,7 @@ static void start(struct entities *es, struct entity *e, const struct troupe_byt
 {
     static const struct tombstone nothing;
     const struct tombstone *b =
-        e->extra == NULL || e->extra->tombstone == NULL ? &nothing : e->extra->tombstone;
+        maps__peek(e)->tombstone == NULL ? &nothing : maps__peek(e)->tombstone;
     uint32_t mark = deletion__mark_for(b->had_state);
     uint32_t version = saved == NULL ? mark : es->kinds->all[e->kind].def->state_version;
     struct store_row row = {.deleted = saved == NULL,
@@ -209,7 +192,7 @@ static bool note_fresh(struct entities *es, struct entity *e, struct troupe_byte
 {
     tables_in__forget_fresh(e);
     return !e->looked || !tables_in__has_taker(es, e) ||
-           tables_in__note_fresh(e, es->tables_in->kinds[e->kind].revision, json,
+           tables_in__note_fresh(e, es->maps->in->kinds[e->kind].revision, json,
                                  saved == NULL ? troupe_bytes(NULL, 0) : *saved);
 }
 
@@ -227,8 +210,7 @@ static void give(struct entities *es, struct entity *e, struct troupe_bytes json
             return;
         entity__dequeue(e);
     } else if (tables_in__is_judge(e)) {
-        free(e->extra->rows_error);
-        e->extra->rows_error = NULL;
+        tables_in__forget_error(e);
     }
     if (e->phase == ENTITY_LOADING)
         start(es, e, saved, arena);
@@ -277,8 +259,9 @@ static bool is_blank(const struct entity *e)
            e->saving == 0;
 }
 
-void tables_in__arrived(struct entities *es, struct entity *e)
+void tables_in__arrived(struct entities *es, struct entity *e, struct troupe_bytes warning)
 {
+    rows_warning__set(e, warning);
     if (e->tabled || (is_blank(e) && tables_in__applies(es, e->kind)))
         tables_in__want(es, e, false);
 }
@@ -318,16 +301,16 @@ void tables_in__reread_all(struct entities *es, uint8_t kind)
     }
     for (struct entity *e; (e = entity__pop(&going)) != NULL;)
         dismiss(es, e);
-    tables_in__tell_topic(es, kind, troupe_bytes_of(""), TOPIC_REREAD_ALL);
+    publish__notify(es, kind, troupe_bytes_of(""), TOPIC_REREAD_ALL);
 }
 
 /* ---- rows that make no state ---- */
 
 void tables_in__fail(struct entities *es, struct entity *e, bool unread, const char *why)
 {
-    struct entity_extra *x = entity__extra(e);
-    char text[sizeof x->crash_text];
-    if (tables_in__may_tell(es, &es->tables_in->kinds[e->kind].failed_told_ns))
+    struct entity_maps *x = maps__ensure(e);
+    char text[sizeof e->extra->crash_text];
+    if (tables_in__may_tell(es, &es->maps->in->kinds[e->kind].failed_told_ns))
         log_add(
             es->fx, RUNTIME_ERROR,
             "cannot load an entity from its rows: fix the rows, the map or the node's privileges",

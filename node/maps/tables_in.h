@@ -15,6 +15,7 @@
 #include <stdlib.h>
 
 #include "node/entities/entities_impl.h"
+#include "node/maps/maps.h"
 
 struct tables_reader {
     struct store_slot slot;
@@ -85,22 +86,18 @@ static inline bool tables_in__stands(const struct entities *es, uint32_t pid)
 /* Returns whether a table-backed entity now refuses calls because its rows gave no valid state. */
 static inline bool tables_in__has_failed(const struct entities *es, const struct entity *e)
 {
-    return e->phase == ENTITY_QUARANTINED && e->extra->rows_error != NULL &&
+    return e->phase == ENTITY_QUARANTINED && maps__peek(e)->rows_error != NULL &&
            es->fx->now.mono_ns < e->extra->quarantined_until_ns;
 }
 
 /* Returns whether the entity runs only to validate a state: see tables_in__start_judge. */
 static inline bool tables_in__is_judge(const struct entity *e)
 {
-    return e->phase == ENTITY_ACTIVE && e->extra != NULL && e->extra->rows_error != NULL;
+    return e->phase == ENTITY_ACTIVE && maps__peek(e)->rows_error != NULL;
 }
 
 /* ---- tables_in.c: applying the results of reads ---- */
 
-/* Intercepts a finished load (row NULL: the store has no row) if the entity must be read from its
- * tables or purged. Returns false if the caller should start the entity normally. */
-bool tables_in__takes(struct entities *es, struct entity *e, const struct store_row *row,
-                      const struct store_blame *blame, const struct store_mark *mark);
 /* Applies the result of a read: starts or updates the entity, or reloads or stops it if its keeper
  * has changed. */
 void tables_in__settle(struct entities *es, struct entity *e, const struct store_tables_state *s);
@@ -110,27 +107,11 @@ void tables_in__unread(struct entities *es, struct entity *e, const char *why);
 /* Drops the entity's state, and briefly refuses its calls with `why`. `unread`: the query failed;
  * false: the state was rejected. */
 void tables_in__fail(struct entities *es, struct entity *e, bool unread, const char *why);
-/* Handles the crash of a table-backed entity by tables_in__fail, if the entity crashed while
- * starting from its rows. Returns whether the crash was handled. */
-bool tables_in__takes_crash(struct entities *es, struct entity *e, const char *why);
-/* Starts an entity whose rows gave no valid state as a new entity, to run a judge_only $import.
- * `troupe map check` tests a corrected map this way. Other calls are still refused. Returns false
- * if this case does not apply and the caller still owns `m`. */
-bool tables_in__start_judge(struct entities *es, struct entity *e, struct message *m);
 /* Queues a reread of all the kind's entities that are table-backed or may have become so. */
 void tables_in__reread_all(struct entities *es, uint8_t kind);
-/* Queues a read of an entity received in a handoff, if the entity is or may be table-backed. */
-void tables_in__arrived(struct entities *es, struct entity *e);
-/* Returns whether a requested read of a table-backed entity has not been applied yet. */
-bool tables_in__is_behind(const struct entities *es, const struct entity *e);
-/* Sends `method` to the entity's topic (node/topics). The entity need not be in memory. */
-void tables_in__tell_topic(struct entities *es, uint8_t kind, struct troupe_bytes id,
-                           enum topic_method method);
 
 /* ---- in_refuse.c ---- */
 
-/* Refuses a message that a table-backed entity cannot run. Returns whether it was refused. */
-bool tables_in__refuses(struct entities *es, struct entity *e, struct message *m);
 /* Returns whether Troupe must take the entity (keeper.h) before it runs this accepted message. */
 bool tables_in__is_taken_by(const struct entities *es, const struct entity *e,
                             const struct message *m);
@@ -142,13 +123,8 @@ bool tables_in__is_next_taker(const struct entities *es, const struct entity *e)
 /* Returns whether the kind's handler may run the message while the entity is table-backed. */
 bool tables_in__lets_run(const struct entities *es, const struct entity *e,
                          const struct message *m);
-/* Returns whether a $purge must queue at the entity, because its keeper is or may be the tables. */
-bool tables_in__guards(const struct entities *es, const struct message *m);
 /* Returns why the callback cannot set a reminder, send a message or start a task, or NULL. */
 const char *tables_in__why_not_plan(const struct troupe_ctx *ctx);
-/* Undoes the plans made by a table-backed entity's hook. Returns an outcome that saves nothing:
- * TROUPE_TRANSIENT if that was the outcome, else TROUPE_UNCHANGED. */
-int tables_in__conclude(struct troupe_ctx *ctx, int outcome);
 /* Limits a log line to one per minute. If it may be logged, sets *told_ns and returns true. */
 bool tables_in__may_tell(const struct entities *es, uint64_t *told_ns);
 
@@ -161,21 +137,8 @@ bool tables_in__note_tombstone(struct entity *e, const struct store_row *row,
 bool tables_in__note_fresh(struct entity *e, uint32_t revision, struct troupe_bytes json,
                            struct troupe_bytes saved);
 
-static inline void tables_in__forget_tombstone(struct entity *e)
-{
-    if (e->extra == NULL)
-        return;
-    free(e->extra->tombstone);
-    e->extra->tombstone = NULL;
-}
-
-static inline void tables_in__forget_fresh(struct entity *e)
-{
-    if (e->extra == NULL)
-        return;
-    free(e->extra->fresh);
-    e->extra->fresh = NULL;
-}
+void tables_in__forget_tombstone(struct entity *e);
+void tables_in__forget_fresh(struct entity *e);
 
 /* ---- in_read.c: batches ---- */
 
@@ -185,7 +148,6 @@ void tables_in__close(struct entities *es);
 /* Queues the entity for a first read if it is loading, else for a reread. `urgent`: at the
  * front. */
 void tables_in__want(struct entities *es, struct entity *e, bool urgent);
-void tables_in__flush(struct entities *es);
 /* Applies the remaining results of answered reads, as far as the turn's time budget allows. */
 void tables_in__go_on(struct entities *es);
 uint64_t tables_in__next_ns(const struct entities *es);

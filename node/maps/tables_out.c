@@ -116,7 +116,7 @@ void tables_out__fill(struct entities *es, struct save_batch *b, bool again)
             continue;
         entity__note_given(e, 0);
         tables_out__say(es, k, e->phase == ENTITY_ACTIVE || e->moving ? e : NULL, &b->arena, row);
-        es->tables_given_n++;
+        es->maps->given_n++;
     }
 }
 

@@ -10,15 +10,10 @@
 #define TROUPE_NODE_MAPS_TABLES_OUT_H
 
 #include "node/entities/entities_impl.h"
+#include "node/maps/maps.h"
 
 /* ---- tables_out.c ---- */
 
-/* Fills in `tables` and `json` of the batch's rows that are about to be sent. `again`: this is a
- * retry, so e->given is not trusted. */
-void tables_out__fill(struct entities *es, struct save_batch *b, bool again);
-/* Returns whether the maps have changed since the batch was sent, and a row of a kind with a map
- * was sent without JSON. The rows must then be sent again. */
-bool tables_out__was_early(const struct entities *es, const struct save_batch *b);
 /* Keeps the next save of a clean entity from running `out`, unless its state changes first. */
 void tables_out__spare(struct entities *es, struct entity *e);
 /* Sets e->given after a live entity's row has been committed with its JSON. Also applies the keys
@@ -44,10 +39,6 @@ int tables_out__to_json(struct entities *es, struct entity *e, struct troupe_byt
 bool tables_out__may_refuse(const struct entities *es, uint8_t kind);
 /* Returns whether the message is a durable call whose change such a table may refuse. */
 bool tables_out__may_transact(const struct entities *es, const struct message *m);
-/* Returns whether the call runs as a transaction for that reason. A worker's result must be there.
- */
-bool tables_out__transacts(const struct entities *es, const struct entity *e,
-                           const struct message *m);
 /* The same for the reminder or task outcome that is due. */
 bool tables_out__reminder_transacts(const struct entities *es, const struct entity *e);
 

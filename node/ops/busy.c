@@ -26,7 +26,7 @@ static const struct kind *busiest_kind(const struct ops *ops)
 /* Returns the entity of that kind that took most time; NULL: no call of one was counted. */
 static const struct hot_entity *busiest_entity(const struct ops *ops, const struct kind *k)
 {
-    const struct hot *hot = ops->entities->hot;
+    const struct hot *hot = ops->entities->admin->hot;
     const struct hot_entity *most = NULL;
     for (uint32_t i = 0; hot != NULL && i < hot->top.n; i++) {
         const struct hot_entity *e = &hot->entities[i];

@@ -6,10 +6,12 @@
 #include <string.h>
 
 #include "node/kinds/policy_record.h"
+#include "node/maps/maps.h"
 #include "node/ops/entity/inspect.h"
 #include "node/ops/entity/slowed.h"
 #include "node/ops/indexes.h"
 #include "node/ops/ops_impl.h"
+#include "node/plans/entity/planner.h"
 
 enum { DAY_S = 86400, CERTIFICATE_TOLD_DAYS = 30, REFUSAL_TOLD_MS = 60000 };
 enum { RECIPIENT_TEXT_BYTES = NAME_KIND_BYTES_MAX + 4 * NAME_ID_BYTES_MAX + 64 };
@@ -185,7 +187,7 @@ static void diagnose_entities(const Troupe__Rpc__NodeStatus *s, struct troubles 
 static void diagnose_slowed(const struct ops *ops, struct troubles *list)
 {
     struct slowed_entity e;
-    uint32_t n = ops->entities->backlog.slowed_n;
+    uint32_t n = ops->entities->planner->backlog.slowed_n;
     if (n == 0)
         return;
     if (!entities_most_slowed(ops->entities, list->arena, &e)) {
@@ -208,12 +210,12 @@ static void diagnose_slowed(const struct ops *ops, struct troubles *list)
 static void diagnose_refused(const struct ops *ops, struct troubles *list)
 {
     const struct entities *es = ops->entities;
-    uint64_t age_ms = (ops->fx->now.mono_ns - es->backlog.refused_ns) / NS_PER_MS;
-    if (es->backlog.refused_n > 0 && age_ms < REFUSAL_TOLD_MS)
+    uint64_t age_ms = (ops->fx->now.mono_ns - es->planner->backlog.refused_ns) / NS_PER_MS;
+    if (es->planner->backlog.refused_n > 0 && age_ms < REFUSAL_TOLD_MS)
         troubles_add(list, CAUSE_BACKLOG_FULL, "",
                      "%s could not add a message, reminder or task %s ago: its backlog has %s",
-                     es->backlog.refused_name, span(age_ms).text,
-                     es->backlog.refused_for_memory
+                     es->planner->backlog.refused_name, span(age_ms).text,
+                     es->planner->backlog.refused_for_memory
                          ? "used up its share of memory-max; raise memory-max"
                      : ops->self->config.backlog.bytes_max < BACKLOG_BYTES_MAX
                          ? "reached backlog-max; raise backlog-max"
@@ -247,14 +249,14 @@ static void diagnose_parked(const struct ops *ops, struct troubles *list)
 static void diagnose_schedules(const struct ops *ops, struct troubles *list)
 {
     const struct entities *es = ops->entities;
-    uint64_t n = es->failed_turns.n;
-    uint64_t age_ms = (ops->fx->now.mono_ns - es->failed_turns.last_ns) / NS_PER_MS;
+    uint64_t n = es->planner->failed_turns.n;
+    uint64_t age_ms = (ops->fx->now.mono_ns - es->planner->failed_turns.last_ns) / NS_PER_MS;
     if (n > 0 && age_ms / 1000 < DAY_S)
         troubles_add(list, CAUSE_SCHEDULE_FAILS, "",
                      "%" PRIu64 " %s failed, most recently %s ago: see `troupe reminders %s`", n,
                      n == 1 ? "occurrence of a repeating reminder"
                             : "occurrences of repeating reminders",
-                     span(age_ms).text, es->failed_turns.last_name);
+                     span(age_ms).text, es->planner->failed_turns.last_name);
 }
 
 static void diagnose_losses(const struct ops *ops, struct troubles *list)

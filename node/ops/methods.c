@@ -3,7 +3,7 @@
  * files. */
 #include <stdio.h>
 
-#include "node/maps/tables.h"
+#include "node/maps/maps.h"
 #include "node/ops/ops_impl.h"
 #include "proto/json/schema.h"
 #include "proto/json/type.h"

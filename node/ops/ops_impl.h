@@ -4,6 +4,7 @@
 
 #include "node/ops/ops.h"
 
+#include "node/entities/entities_state.h"
 #include "proto/pack.h"
 #include "status.pb-c.h"
 #include "telemetry.pb-c.h"

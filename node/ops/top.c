@@ -1,6 +1,7 @@
 /* $node top: which entities and methods cost most, see node/ops/entity/hot.h. */
 #include <stdlib.h>
 
+#include "node/entities/features.h"
 #include "node/entities/run/limit.h"
 #include "node/ops/entity/hot.h"
 #include "node/ops/entity/inspect.h"

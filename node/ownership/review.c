@@ -10,6 +10,7 @@
 #include <string.h>
 
 #include "node/ownership/ownership_impl.h"
+#include "node/trail/entity/trail.h"
 
 enum { TRUSTING_SWEEPS_MAX = 12 }; /* a minute */
 
@@ -118,7 +119,7 @@ void claims__begin(struct ownership_part *st)
 
 void claims__let_go(struct ownership_part *st, uint32_t pid)
 {
-    partition_set_aside(st->entities, pid);
+    trail_renew_partition(st->entities, pid);
     ownership_lose(st->ownership, pid);
     st->ownership->losses_n++;
 }

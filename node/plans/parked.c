@@ -51,9 +51,9 @@ void parked__tick(struct reminders *rs)
     if (rs->self->phase != RUNTIME_SERVING || c->slot.out)
         return;
     /* The delay leaves time for a change on this node to commit. */
-    bool changed = c->changes_n != rs->entities->parked_changes_n;
+    bool changed = c->changes_n != rs->entities->planner->parked_changes_n;
     if (c->next_ns == 0 || (changed && c->next_ns > soon_ns)) {
-        c->changes_n = rs->entities->parked_changes_n;
+        c->changes_n = rs->entities->planner->parked_changes_n;
         c->next_ns = soon_ns;
     }
     if (now_ns < c->next_ns)

@@ -168,6 +168,6 @@ void reminders_stats(const struct reminders *rs, struct runtime_stats *stats)
     stats->wakes_due = rs->due_n;
     stats->wakes = rs->woken_n;
     stats->parked = rs->parked.n;
-    stats->occurrences_failed = rs->entities->failed_turns.n;
-    stats->messages_parked = rs->entities->sends_parked_n;
+    stats->occurrences_failed = rs->entities->planner->failed_turns.n;
+    stats->messages_parked = rs->entities->planner->sends_parked_n;
 }

@@ -55,7 +55,8 @@ struct parked_count {
     uint64_t partial_n; /* the sum of the pages read in the current count */
     struct wake *after; /* the cursor of the current count; NULL: the next page is the first */
     uint64_t next_ns;   /* when the next page is due; 0: not set yet */
-    uint64_t changes_n; /* entities.parked_changes_n when a count was last brought forward */
+    uint64_t
+        changes_n; /* entities.planner->parked_changes_n when a count was last brought forward */
     struct store_slot slot;
 };
 

@@ -2,6 +2,8 @@
 #ifndef TROUPE_NODE_PLANS_REMINDERS_IMPL_H
 #define TROUPE_NODE_PLANS_REMINDERS_IMPL_H
 
+#include "node/entities/entities_state.h"
+#include "node/plans/entity/planner.h"
 #include "node/plans/reminders.h"
 
 enum {

@@ -3,7 +3,10 @@
 #include <stdio.h>
 
 #include "node/access/access.h"
+#include "node/ops/entity/purge.h"
 #include "node/routing/routing_impl.h"
+#include "node/transactions/entity/locks.h"
+#include "node/workers/entity/state.h"
 
 /* The partition has no owner, and this node does not take it. */
 static void fail_homeless(struct router *router, struct message *m)
@@ -37,8 +40,7 @@ static void fail_late(struct router *router, struct message *m)
 static const struct kind *unserved(const struct router *router, const struct message *m)
 {
     const struct kind *k = m->mailbox_n == NULL ? NULL : &router->kinds->all[m->kind];
-    bool helpless =
-        k != NULL && k->worker != NULL && !workers_has_any(router->entities->workers, k->program);
+    bool helpless = k != NULL && k->worker != NULL && !workers_has_any(router->workers, k->program);
     return helpless ? k : NULL;
 }
 
@@ -88,11 +90,11 @@ static void expire_call(struct router *router, struct message *m)
     bool reloading = m->waiter != NULL && m->waiter->what == KEPT_FOR_RELOAD;
     bool homeless = parked && m->mailbox_n == NULL && !ownership_is_held(router->ownership, m->pid);
     const struct kind *helpless = unserved(router, m);
-    const char *coordinator = entities_lock_holder(m);
+    const char *coordinator = locks_holder(m);
     char waits[512];
     message_unlink(router->calls, m);
     const char *store = health_is_ok(router->view) ? "it is slow" : health_error(router->view);
-    uint32_t purge_ms = parked ? entities_purge_left_ms(router->entities, m) : 0;
+    uint32_t purge_ms = parked ? purge_left_ms(router->entities, m) : 0;
     if (late != NULL) {
         request_fail_as(router->calls, m, TROUPE_UNAVAILABLE, MAY_HAVE_RUN(RETRY_SAME_ID),
                         "%s did not agree to the transaction in time; it is busy, or its method is "
@@ -161,7 +163,7 @@ void request_expire(struct router *router, struct runtime_request *r)
         struct message *m = &r->calls[i];
         if (m->waiter != NULL && m->waiter->what == KEPT_FOR_INDEX)
             indexes_expire(router->indexes, m);
-        else if (!m->finished && !entities_expire_started(router->entities, m))
+        else if (!m->finished && !errands_expire_started(router->entities, m))
             expire_call(router, m);
     }
     INVARIANT(r->pending == 1);

@@ -35,6 +35,7 @@ struct router {
     struct kinds *kinds;
     struct peer_requests *peers;
     struct members *members;
+    const struct workers *workers;
     struct entities *entities;
     struct ownership_part *ownership_part;
     struct topics *topics;

@@ -6,6 +6,7 @@
 #define TROUPE_NODE_RUNTIME_IMPL_H
 
 #include "node/access/access.h"
+#include "node/entities/entities_state.h"
 #include "node/handoff/handoff.h"
 #include "node/ops/ops.h"
 #include "node/plans/reminders.h"

@@ -4,6 +4,7 @@
 #include <stdio.h>
 
 #include "node/indexes/entity/backfill.h"
+#include "node/maps/maps.h"
 #include "node/runtime/runtime_impl.h"
 #include "node/tasks/tasks.h"
 

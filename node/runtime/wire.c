@@ -1,6 +1,23 @@
 /* How the parts know each other: each is given the ownerships that it reads, and the parts below
  * it. */
+#include "node/runtime/wire.h"
+
+#include "node/entities/features.h"
 #include "node/runtime/runtime_impl.h"
+
+/* The core calls the features in this order. A new feature goes last, unless it has a reason. */
+const struct feature *const node_features[] = {
+    &trail_feature,   /* detaches first, so that the records of unsaved entities stay */
+    &tasks_feature,   /* before workers, which send the attempts that it grants */
+    &indexes_feature, /* before workers, which send its visits */
+    &plans_feature,   /* before maps, whose `saved` may crash the entity */
+    &maps_feature,    /* before collections, which store what its `prepare` changes */
+    &workers_feature, &collections_feature, /* after plans, whose `load` announces the entries to
+                                               read */
+    &history_feature, &access_feature,      &transactions_feature, &ops_feature, NULL,
+};
+_Static_assert(sizeof node_features / sizeof node_features[0] <= FEATURES_MAX + 1,
+               "raise the limit");
 
 static void wire_below(struct runtime *rt)
 {
@@ -44,6 +61,7 @@ static void wire_below(struct runtime *rt)
     rt->entities.kinds = &rt->kinds;
     rt->entities.workers = &rt->workers;
     rt->entities.ownership = &rt->ownership;
+    rt->entities.features = node_features;
 
     rt->ownership_part.self = &rt->self;
     rt->ownership_part.fx = &rt->fx;
@@ -73,6 +91,7 @@ static void wire_above(struct runtime *rt)
     rt->router.view = &rt->view;
     rt->router.calls = &rt->calls;
     rt->router.kinds = &rt->kinds;
+    rt->router.workers = &rt->workers;
     rt->router.peers = &rt->peers;
     rt->router.members = &rt->members;
     rt->router.entities = &rt->entities;

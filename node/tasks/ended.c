@@ -3,7 +3,12 @@
 
 #include <stdlib.h>
 
-#include "node/entities/entities_impl.h"
+#include "node/tasks/tasks_impl.h"
+
+/* An entity's state (extra->ended), from its first output until it loses its state. */
+struct ended_outputs {
+    struct list all;
+};
 
 struct ended_output {
     struct list of_entity, of_node;
@@ -16,7 +21,7 @@ static void drop(struct entities *es, struct ended_output *o)
 {
     list_remove(&o->of_entity);
     list_remove(&o->of_node);
-    es->ended_outputs_bytes -= sizeof *o + o->len;
+    es->tasks->ended_outputs_bytes -= sizeof *o + o->len;
     free(o);
 }
 
@@ -35,20 +40,31 @@ static void trim_entity(struct entities *es, struct list *all)
 
 static void trim_node(struct entities *es)
 {
-    for (struct list *l = es->ended_outputs.next, *newer; l != &es->ended_outputs; l = newer) {
+    for (struct list *l = es->tasks->ended_outputs.next, *newer; l != &es->tasks->ended_outputs;
+         l = newer) {
         struct ended_output *o = LIST_ENTRY(l, struct ended_output, of_node);
         newer = l->next;
-        if (es->ended_outputs_bytes <= ENDED_OUTPUTS_NODE_BYTES &&
+        if (es->tasks->ended_outputs_bytes <= ENDED_OUTPUTS_NODE_BYTES &&
             o->until_ns > es->fx->now.mono_ns)
             return;
         drop(es, o);
     }
 }
 
-void ended__keep(struct entities *es, struct entity *e, uint64_t tag, struct troupe_bytes json)
+static struct ended_outputs *outputs_of(struct entity *e)
 {
     struct entity_extra *x = entity__extra(e);
-    struct ended_output *o = x == NULL ? NULL : malloc(sizeof *o + json.len);
+    if (x == NULL)
+        return NULL;
+    if (x->ended == NULL && (x->ended = malloc(sizeof *x->ended)) != NULL)
+        list_init(&x->ended->all);
+    return x->ended;
+}
+
+void ended__keep(struct entities *es, struct entity *e, uint64_t tag, struct troupe_bytes json)
+{
+    struct ended_outputs *own = outputs_of(e);
+    struct ended_output *o = own == NULL ? NULL : malloc(sizeof *o + json.len);
     if (o == NULL)
         return;
     *o = (struct ended_output){
@@ -56,19 +72,18 @@ void ended__keep(struct entities *es, struct entity *e, uint64_t tag, struct tro
     memcpy(o->json, json.data, json.len);
     list_init(&o->of_entity);
     list_init(&o->of_node);
-    list_push(&x->ended_outputs, &o->of_entity);
-    list_push(&es->ended_outputs, &o->of_node);
-    es->ended_outputs_bytes += sizeof *o + o->len;
-    trim_entity(es, &x->ended_outputs);
+    list_push(&own->all, &o->of_entity);
+    list_push(&es->tasks->ended_outputs, &o->of_node);
+    es->tasks->ended_outputs_bytes += sizeof *o + o->len;
+    trim_entity(es, &own->all);
     trim_node(es);
 }
 
 struct troupe_bytes ended__find(const struct entities *es, const struct entity *e, uint64_t tag)
 {
-    if (e->extra == NULL)
+    if (e->extra == NULL || e->extra->ended == NULL)
         return troupe_bytes(NULL, 0);
-    for (struct list *l = e->extra->ended_outputs.next; l != &e->extra->ended_outputs;
-         l = l->next) {
+    for (struct list *l = e->extra->ended->all.next; l != &e->extra->ended->all; l = l->next) {
         const struct ended_output *o = LIST_ENTRY(l, struct ended_output, of_entity);
         if (o->tag == tag && o->until_ns > es->fx->now.mono_ns)
             return troupe_bytes(o->json, o->len);
@@ -76,9 +91,11 @@ struct troupe_bytes ended__find(const struct entities *es, const struct entity *
     return troupe_bytes(NULL, 0);
 }
 
-void ended__forget(struct entities *es, const struct entity *e)
+void ended__forget(struct entities *es, struct entity *e)
 {
-    struct list *l;
-    while (e->extra != NULL && (l = list_pop(&e->extra->ended_outputs)) != NULL)
+    struct ended_outputs *own = e->extra->ended;
+    for (struct list *l; own != NULL && (l = list_pop(&own->all)) != NULL;)
         drop(es, LIST_ENTRY(l, struct ended_output, of_entity));
+    free(own);
+    e->extra->ended = NULL;
 }

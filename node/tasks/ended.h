@@ -20,7 +20,7 @@ enum {
 void ended__keep(struct entities *es, struct entity *e, uint64_t tag, struct troupe_bytes json);
 /* Returns the JSON that is kept for the task, valid until the next ended__keep. Empty: none. */
 struct troupe_bytes ended__find(const struct entities *es, const struct entity *e, uint64_t tag);
-/* Drops all outputs of the entity. */
-void ended__forget(struct entities *es, const struct entity *e);
+/* Drops all outputs of the entity. e->extra must exist. */
+void ended__forget(struct entities *es, struct entity *e);
 
 #endif

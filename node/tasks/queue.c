@@ -28,7 +28,7 @@ struct task_queue *tasks__queue(struct entities *es, const char *name)
     }
     if (q == NULL)
         return NULL;
-    es->uses_tasks = true;
+    es->tasks->is_used = true;
     *q = (struct task_queue){.es = es};
     snprintf(q->name, sizeof q->name, "%s", name);
     list_init(&q->ready);

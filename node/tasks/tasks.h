@@ -8,18 +8,8 @@
 
 struct plans;
 
-/* Call after entities_init. Returns 0 or TROUPE_ENOMEM. */
-int tasks_init(struct entities *es);
-/* Frees all attempts without reporting them. Call before entities_close. */
-void tasks_drop_attempts(struct entities *es);
-/* Call after entities_close. */
-void tasks_close(struct entities *es);
-
-/* Sends due reports and committed attempts, and grants new attempts. Call before entities_collect,
- * so that a grant shares the commit of the call that started its task. */
-void tasks_collect(struct entities *es);
-/* Returns whether tasks_collect has to run again immediately. */
-bool tasks_have_work(const struct entities *es);
+/* Returns whether this node has ever had a task, or a worker for one. */
+bool tasks_are_used(const struct entities *es);
 /* Handles an expired timer of type TIMER_TASK or TIMER_ATTEMPT. */
 void tasks_fire(struct entities *es, struct timer *timer);
 /* Consumes the replies to reports. Returns the remaining list. */

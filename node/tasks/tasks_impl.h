@@ -60,9 +60,13 @@ struct tasks {
     uint64_t last_group;
     size_t tickets_bytes;
     struct timer call_timer; /* ends the wait for an entity that a ticket has woken */
+    bool is_used;            /* until this is set, the node skips tasks in each collect */
     bool has_work;
     bool in_schedule;          /* the running callback is the turn of a repeating reminder */
     struct plan_task *awaited; /* grants pause until this task wakes; or NULL */
+
+    struct list ended_outputs; /* see ended.h */
+    size_t ended_outputs_bytes;
 
     /* The runner's side: see attempt.h. */
     struct list attempts, due;
@@ -124,8 +128,6 @@ void tasks__grant(struct entities *es);
 /* Returns the entity's group that follows `g`, or the first for NULL; NULL at the end. */
 struct task_group *tasks__next_group(const struct entities *es, uint64_t hash, uint8_t kind,
                                      struct troupe_bytes id, const struct task_group *g);
-/* Leaves tickets for the queued tasks of a saved entity that is about to be unloaded. */
-void tasks__leave_tickets(struct entities *es, struct entity *e);
 /* Drops the entity's tickets, because it is in memory again. Returns whether one has woken it. */
 bool tasks__drop_tickets(struct entities *es, const struct entity *e);
 /* Drops the tickets of the entities whose hashes are in this range, inclusive. */
@@ -139,9 +141,6 @@ bool tasks__call_tickets(struct task_queue *q, uint32_t n);
 
 /* ---- locked.c ---- */
 
-/* Makes a $task call wait for the end of the entity's lock, outside of the mailbox. Returns false
- * if the entity is not just locked. */
-bool tasks__hold_report(struct entities *es, struct entity *e, struct message *m);
 /* Does for the entity's tasks what had to wait for the end of its lock. */
 void tasks__unlocked(struct entities *es, struct entity *e);
 
@@ -168,9 +167,6 @@ void tasks__remove(struct plan_task *t);
 
 /* Runs a $task call, answers it, and closes the context. */
 void tasks__receive_report(struct troupe_ctx *ctx);
-/* Renews the lease for a $task call to a locked entity, and answers without taking the report.
- * Returns false if the call has to wait for the lock instead. */
-bool tasks__renew_locked(struct entities *es, struct entity *e, struct message *m);
 
 /* ---- output.c ---- */
 

@@ -140,7 +140,7 @@ bool tasks__only_waits(const struct entities *es, uint64_t hash, uint8_t kind,
 {
     const struct task_group *g = NULL;
     bool waits = false;
-    while (es->uses_tasks && (g = tasks__next_group(es, hash, kind, id, g)) != NULL) {
+    while (es->tasks->is_used && (g = tasks__next_group(es, hash, kind, id, g)) != NULL) {
         /* The wake time in the store hides later ones, so the entity has to keep its own time. */
         if (g->called_ns != 0 || g->wake_ms <= es->fx->now.wall_ms + PLANNING_STAYS_MS ||
             !partition__stood(es, pid_of(es, g), g->epoch, g->left_ns))
@@ -182,4 +182,10 @@ bool tasks__call_tickets(struct task_queue *q, uint32_t n)
     wheel_set(&es->fx->wheel, &es->tasks->call_timer,
               first->called_ns == 0 ? 0 : es->fx->now.mono_ns + TASK_RECHECK_MS * NS_PER_MS);
     return true;
+}
+
+void tasks__drop_partition(struct entities *es, uint32_t pid)
+{
+    int rest = 64 - es->self->partition_bits; /* bits of a hash */
+    tasks__drop_range(es, (uint64_t)pid << rest, (((uint64_t)pid + 1) << rest) - 1);
 }

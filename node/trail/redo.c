@@ -212,7 +212,7 @@ static bool note_epochs_before(struct redo *e)
 
 /* Returns the epoch under which the record is written. If the run has the one that follows the
  * record's, it has claimed the partition again, and nobody has had it in between. The record is no
- * older than its row then (partition_set_aside), unless the trail is torn. */
+ * older than its row then (trail_renew_partition), unless the trail is torn. */
 static uint64_t epoch_of(const struct redo *e, const struct record *record)
 {
     uint64_t before = record->pid < e->owned_n ? e->epochs_before[record->pid] : 0;

@@ -138,8 +138,7 @@ static void answered(void *owner, struct store_slot *slot)
     bool in_doubt = commit__is_in_doubt(ts, f), worked = slot->request.error == 0 && !in_doubt;
     entities_count_commit(ts->entities, slot->sent_ns, worked);
     if (worked)
-        overlap_note(&ts->entities->transaction_overlap, slot->sent_ns, now_ns(ts), request->rows,
-                     request->rows_n);
+        overlap_note(&ts->overlap, slot->sent_ns, now_ns(ts), request->rows, request->rows_n);
     for (size_t i = 0; worked && i < request->rows_n; i++) {
         const struct store_row *row = &request->rows[i];
         if (request->groups[row->group].outcome == STORE_GROUP_WRITTEN)
@@ -296,9 +295,7 @@ static struct transaction_flight *free_flight(struct transactions *ts, size_t wa
         if (is_fresh && waiting_n > 0)
             wake_at(ts, away_ns);
     }
-    return waiting_n >= overlap_rows_needed(&ts->entities->transaction_overlap, fresh_n, true)
-               ? unused
-               : NULL;
+    return waiting_n >= overlap_rows_needed(&ts->overlap, fresh_n, true) ? unused : NULL;
 }
 
 static size_t waiting_rows(const struct transactions *ts)

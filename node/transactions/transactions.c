@@ -10,17 +10,17 @@ void transactions_init(struct transactions *ts)
     list_init(&ts->open);
     list_init(&ts->sealed);
     list_init(&ts->verdicts);
-    list_init(&ts->locks.all);
-    list_init(&ts->locks.news);
-    list_init(&ts->locks.ready);
-    list_init(&ts->locks.all_asides);
-    ts->locks.owner = (struct lock_owner){.data = ts,
-                                          .begin_call = coordinator__begin_call,
-                                          .begin_reminder = coordinator__begin_reminder,
-                                          .begin_request = request__begin};
-    ts->entities->locks = &ts->locks;
     ts->next_ns = UINT64_MAX;
     commit__init(ts);
+}
+
+void transactions_attach(struct transactions *ts)
+{
+    ts->overlap.single_writer = ts->self->config.single_writer;
+    ts->entities->locks->owner = (struct lock_owner){.data = ts,
+                                                     .begin_call = coordinator__begin_call,
+                                                     .begin_reminder = coordinator__begin_reminder,
+                                                     .begin_request = request__begin};
 }
 
 /* The memory of requests may be gone. */
@@ -55,7 +55,8 @@ void transactions_close(struct transactions *ts)
         discard(transaction_at(ts->running.next));
     discard_batches(ts, &ts->open);
     discard_batches(ts, &ts->sealed);
-    asides_close(ts->entities);
+    if (ts->entities->locks != NULL)
+        asides_close(ts->entities);
     remote__close(ts);
     for (size_t i = 0; i < TRANSACTION_FLIGHTS; i++)
         arena_close(&ts->flights[i].slot.arena);
@@ -80,7 +81,7 @@ static void advance(struct transaction *t)
 /* Returns whether there were any. */
 static bool take_news(struct transactions *ts)
 {
-    bool any = !list_is_empty(&ts->locks.news);
+    bool any = !list_is_empty(&ts->entities->locks->news);
     for (struct participant *p; (p = participant_take_news(ts->entities)) != NULL;)
         advance(part_of(p)->t);
     return any;
@@ -168,7 +169,7 @@ void transactions_collect(struct transactions *ts)
 
 uint64_t transactions_next_ns(const struct transactions *ts)
 {
-    bool has_work = !list_is_empty(&ts->locks.news) || !list_is_empty(&ts->verdicts);
+    bool has_work = !list_is_empty(&ts->entities->locks->news) || !list_is_empty(&ts->verdicts);
     return has_work ? now_ns(ts) : ts->next_ns;
 }
 
@@ -176,7 +177,7 @@ bool transactions_are_busy(const struct transactions *ts)
 {
     return !list_is_empty(&ts->running) || !list_is_empty(&ts->waiting) ||
            !list_is_empty(&ts->open) || !list_is_empty(&ts->sealed) ||
-           !list_is_empty(&ts->verdicts) || !list_is_empty(&ts->locks.ready);
+           !list_is_empty(&ts->verdicts) || !list_is_empty(&ts->entities->locks->ready);
 }
 
 /* ---- for operators ---- */

@@ -30,7 +30,7 @@ struct transactions {
     bool in_use; /* until this is set, the runtime skips the part */
 
     /* Private. */
-    struct locks locks;
+    struct overlap overlap;
     struct list running;  /* transactions that are in no batch and in no line, oldest first */
     struct list waiting;  /* transactions in a line: see admission.c */
     struct list open;     /* batches whose rows are not taken yet, oldest first */
@@ -50,6 +50,8 @@ struct transactions {
 
 /* Initializes a zeroed struct in which node/runtime/wire.c has set the other parts. */
 void transactions_init(struct transactions *ts);
+/* Lets entities begin transactions. Call after entities_init. */
+void transactions_attach(struct transactions *ts);
 /* Frees everything without answering. Call after entities_close and calls_close. */
 void transactions_close(struct transactions *ts);
 

@@ -2,6 +2,7 @@
 #ifndef TROUPE_NODE_TRANSACTIONS_IMPL_H
 #define TROUPE_NODE_TRANSACTIONS_IMPL_H
 
+#include "node/entities/entities_state.h"
 #include "node/transactions/transactions.h"
 
 enum {

@@ -58,7 +58,7 @@ const char *world_entries_json(struct world *w, const char *entity, const char *
         continue;
     const struct kind *kind = kinds_named(&w->p->t.nodes[w->p->node].rt->kinds, at.kind);
     if (json_object_size(all) == 0 &&
-        api__collection(kind->def, troupe_bytes_of(collection)) == NULL)
+        format_collection(kind->def, troupe_bytes_of(collection)) == NULL)
         world__misuse("%s has no collection \"%s\"", entity, collection);
     const char *text = print(w, all);
     json_decref(request);

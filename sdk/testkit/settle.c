@@ -6,6 +6,7 @@
  * the store has the time. So the world leaps to a moment before the next of them. A node takes that
  * for a pause of its process, which its lease outlives. */
 #include "node/indexes/entity/backfill.h"
+#include "node/plans/entity/planner.h"
 #include "node/runtime/runtime_impl.h"
 #include "sdk/testkit/cluster/impl.h"
 #include "sdk/testkit/world_impl.h"
@@ -125,10 +126,10 @@ static bool is_calm(const struct world *w)
         nodes_n += t->nodes[n].rt != NULL;
     return t->events == NULL && nodes_n == 1 && rt != NULL &&
            t->now.mono_ns >= w->p->watched_until_ns && rt->self.phase == RUNTIME_SERVING &&
-           rt->entities.dirty_n == 0 && rt->entities.sends_out_n == 0 && rt->calls.waiting_n == 0 &&
-           rt->calls.gated_n == 0 && !has_queries(rt) && !backfill_is_busy(&rt->entities) &&
-           !transactions_are_busy(&rt->transactions) && messages__next_ns(w) == UINT64_MAX &&
-           remote__next_ns(w) == UINT64_MAX;
+           rt->entities.dirty_n == 0 && rt->entities.planner->sends_out_n == 0 &&
+           rt->calls.waiting_n == 0 && rt->calls.gated_n == 0 && !has_queries(rt) &&
+           !backfill_is_busy(&rt->entities) && !transactions_are_busy(&rt->transactions) &&
+           messages__next_ns(w) == UINT64_MAX && remote__next_ns(w) == UINT64_MAX;
 }
 
 void calm__leap(struct world *w, uint64_t until_ns)

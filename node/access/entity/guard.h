@@ -6,13 +6,12 @@
 #include "node/access/access.h"
 #include "node/workers/entity/errand.h"
 
-/* ---- screen.c: decisions that need no state ---- */
+/* The node's state (es->guard). */
+struct guard {
+    struct list waits; /* calls that wait for roles: see wait.c */
+};
 
-/* Returns whether a policy may have a say about the message. */
-static inline bool guard__applies(const struct kind *k, const struct message *m)
-{
-    return __builtin_expect(k->is_protected || (m->access & ACCESS_NEEDS_POLICY) != 0, 0);
-}
+/* ---- screen.c: decisions that need no state ---- */
 
 /* Decides the message by its method, its caller's name, and whether the entity's id is reserved. */
 enum rule_verdict guard__screen(const struct entities *es, const struct entity *e,
@@ -23,11 +22,6 @@ enum rule_verdict guard__screen_ahead(const struct entities *es, const struct en
                                       const struct message *m);
 /* Returns the rule for a message, or NULL. */
 const char *guard__rule(const struct kind *k, const struct message *m);
-/* Refuses a message that no role could allow, before its entity is loaded. Returns whether it has.
- */
-bool guard__refuses(struct entities *es, struct message *m);
-/* Fails the call with its denial, in place of the handler. */
-int guard__deny(struct troupe_ctx *ctx, struct message *m, struct troupe_bytes payload);
 
 /* ---- relayed.c: the calls of entities and tasks ---- */
 
@@ -49,23 +43,12 @@ struct troupe_bytes guard__pass_roles(const struct worker_entity *a, struct trou
 
 /* ---- reserved.c ---- */
 
-/* Returns whether the entity was deleted, and strangers must not create it again. */
-bool guard__is_reserved(const struct entities *es, const struct entity *e);
 /* Like rule_decide, but ignores @user and @anybody. */
 enum rule_verdict guard__decide_reserved(const char *rule, struct troupe_bytes caller,
                                          struct troupe_bytes id);
 
 /* ---- turn.c: decisions in the entity's turn ---- */
 
-enum guard_step {
-    GUARD_RUN,
-    GUARD_DENY,
-    GUARD_TAKEN, /* the message waits or has its answer, and the context is closed */
-};
-
-enum guard_step guard__check(struct troupe_ctx *ctx);
-/* Closes the context, and answers a denied message. Returns whether the message may run. */
-bool guard__settle(struct troupe_ctx *ctx, enum guard_step step);
 /* Returns whether the message may take its entity from the application's tables. If not, m is
  * consumed. */
 bool guard__admits_take(struct entities *es, struct entity *e, struct message *m);
@@ -104,8 +87,6 @@ uint64_t roles__stamp(struct entities *es, struct entity *e);
 
 /* ---- roles_call.c: $roles ---- */
 
-/* Answers the call if it needs no turn of the entity. Returns whether it has. */
-bool roles__answer_early(struct entities *es, struct message *m);
 void roles__run(struct troupe_ctx *ctx);
 /* Reads a worker's list of roles. Returns false if it is invalid. */
 bool roles__read_list(struct json_scan *s, struct arena *arena, char list[ROLE_LIST_BYTES]);

@@ -152,7 +152,7 @@ static int answer(struct troupe_ctx *ctx, struct worker_entity *a,
     if (ctx->kind->def->policy != NULL) {
         /* The roles of earlier code must not meet the rules of later code. */
         if (a != NULL && (result == NULL || a->revision != ctx->kind->revision))
-            return ERRAND_ASKED;
+            return OUTCOME_NEEDS_WORKER;
         if (!(a == NULL ? ask_plugin(ctx, request, &reply)
                         : read_result(a, result, request->n_callers, &reply)))
             return context__fail(ctx, TROUPE_UNAVAILABLE, "the policy has given no roles");
@@ -174,7 +174,7 @@ void roles__run(struct troupe_ctx *ctx)
     breaker__not_tried(ctx->es, ctx->e);
     ctx->result = result;
     if (result != NULL)
-        results__note_caught(ctx, result);
+        errands__note_caught(ctx, result);
     int outcome = answer(ctx, a, result);
     results__note_any(ctx, outcome);
     handler__conclude(ctx, outcome);

@@ -53,7 +53,7 @@ static enum guard_step step_aside(struct troupe_ctx *ctx, const struct access_qu
     }
     context__close(ctx);
     if (ctx->e->in_transaction)
-        lock_offer(es, ctx->e->extra->lock);
+        lock_offer(es, entity__lock(ctx->e));
     return GUARD_TAKEN;
 }
 
@@ -117,7 +117,7 @@ static enum guard_step check_denied(struct troupe_ctx *ctx, struct worker_entity
     const char *why;
     m->starts_n -= m->starts_n > 0; /* the handler has not run */
     m->errand = 0;
-    results__note_caught(ctx, a->result);
+    errands__note_caught(ctx, a->result);
     if (name_check_id(a->result->text, &why) != 0)
         return GUARD_DENY;
     enum rule_verdict by_name = guard__screen(ctx->es, ctx->e, m);
@@ -196,7 +196,7 @@ static enum guard_step after_start(struct troupe_ctx *ctx, enum guard_step step)
     const struct worker_entity *a = errands__worker_entity(ctx->es, ctx->e);
     if (step != GUARD_RUN || a == NULL || !awaits_start(a))
         return step;
-    handler__conclude(ctx, ERRAND_ASKED);
+    handler__conclude(ctx, OUTCOME_NEEDS_WORKER);
     return GUARD_TAKEN;
 }
 

@@ -72,7 +72,7 @@ void guard__wait(struct entities *es, struct message *m, const struct access_que
     w->query.waiter = &w->waiter;
     list_init(&w->waiter.link);
     list_init(&w->link);
-    list_push(&es->role_waits, &w->link);
+    list_push(&es->guard->waits, &w->link);
     aside_add(es, aside, m);
     m->ran_at = 0;
     m->waiter = &message_waiter;
@@ -83,7 +83,9 @@ void guard__wait(struct entities *es, struct message *m, const struct access_que
 /* The cache is closed already. The list is zeroed if entities_init has not run. */
 void guard__close(struct entities *es)
 {
-    for (struct list *l = es->role_waits.next, *next; l != NULL && l != &es->role_waits; l = next) {
+    if (es->guard == NULL)
+        return;
+    for (struct list *l = es->guard->waits.next, *next; l != &es->guard->waits; l = next) {
         struct role_wait *w = LIST_ENTRY(l, struct role_wait, link);
         next = l->next;
         aside_release(es, w->aside);

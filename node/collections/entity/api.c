@@ -55,7 +55,7 @@ static int write_entry(struct troupe_ctx *ctx, const char *function, enum entry_
 {
     struct entry_write w = {
         .op = op, .name = troupe_bytes_of(name), .key = key, .version = ctx->kind->write_version};
-    const struct troupe_collection *declared = api__collection(ctx->kind->def, w.name);
+    const struct troupe_collection *declared = format_collection(ctx->kind->def, w.name);
     if (declared == NULL && op != ENTRY_CLEAR)
         return api__refuse(ctx, TROUPE_EINVAL, function, UNDECLARED);
     const char *why = "the value cannot be saved as the collection's type";
@@ -72,7 +72,7 @@ static int write_entry(struct troupe_ctx *ctx, const char *function, enum entry_
 static int append(struct troupe_ctx *ctx, const char *name, struct value value, uint64_t *seq)
 {
     const struct troupe_collection *declared =
-        api__collection(ctx->kind->def, troupe_bytes_of(name));
+        format_collection(ctx->kind->def, troupe_bytes_of(name));
     uint8_t key[ENTRY_SEQ_BYTES];
     uint64_t next = troupe_entries_next(ctx, name);
     if (declared != NULL && !declared->is_log)
@@ -150,7 +150,7 @@ static int start_read(struct troupe_ctx *ctx, const char *function, struct entry
                       uint64_t tag)
 {
     static const struct entry_reader reader = {.uses_cache = true, .waits = waits, .done = deliver};
-    const struct troupe_collection *declared = api__collection(ctx->kind->def, q->name);
+    const struct troupe_collection *declared = format_collection(ctx->kind->def, q->name);
     const char *why;
     if (!ctx->callable)
         return api__refuse_here(ctx, function);

@@ -3,6 +3,7 @@
 #define TROUPE_NODE_COLLECTIONS_ENTITY_API_H
 
 #include "node/collections/entity/entries_read.h"
+#include "node/entities/format/format.h"
 
 enum entry_op {
     ENTRY_PUT,
@@ -22,8 +23,5 @@ struct entry_write {
 int api__write_entry(struct troupe_ctx *ctx, const struct entry_write *w, const char **why);
 /* After TROUPE_EINVAL from api__write_entry: returns whether the key is to blame, not the code. */
 bool api__is_bad_key(const struct troupe_ctx *ctx, const struct entry_write *w);
-/* Returns the kind's declaration of the collection, or NULL. */
-const struct troupe_collection *api__collection(const struct troupe_kind *def,
-                                                struct troupe_bytes name);
 
 #endif

@@ -197,3 +197,20 @@ enum gap_remedy entries__gap(struct entities *es, struct entity *e, const struct
         return GAP_RESEND;
     return is_fresh ? GAP_DAMAGED : GAP_RELOAD;
 }
+
+/* A failover that loses a purge brings the name's old collections back. Only a row with a section
+ * drops them again, so the next entity of that name has one from the start. */
+void entries__follow_purge(struct entities *es, struct entity *e)
+{
+    bool may_have_had =
+        es->kinds->all[e->kind].def->collections_n > 0 || kinds_has_mark(es->kinds, MARK_BACKLOG);
+    if (!e->tabled && may_have_had && kinds_has_mark(es->kinds, MARK_ENTRIES) &&
+        entity__extra(e) != NULL)
+        entries__ensure(es, e);
+}
+
+size_t entity__memory(const struct entity *e)
+{
+    const struct entity_entries *own = entity__entries(e);
+    return e->bytes + (own == NULL ? 0 : own->counted + own->cached);
+}

@@ -53,13 +53,6 @@ static inline struct collections *entity__collections(const struct entity *e)
     return entity__entries(e) == NULL ? NULL : &e->extra->entries->set;
 }
 
-/* Returns the entity's estimated memory, including its recent changes and cached entries. */
-static inline size_t entity__memory(const struct entity *e)
-{
-    const struct entity_entries *own = entity__entries(e);
-    return e->bytes + (own == NULL ? 0 : own->counted + own->cached);
-}
-
 static inline size_t entries__pending_bytes(const struct entity *e)
 {
     return entity__entries(e) == NULL ? 0 : collections_pending_bytes(&e->extra->entries->set);
@@ -75,12 +68,8 @@ void entries__tick(struct entities *es);
 /* Returns the entity's collections for the callback's writes, and sets ctx->wrote. e->extra must
  * exist. Returns NULL if out of memory. */
 struct collections *entries__stage(struct troupe_ctx *ctx);
-/* Keeps the callback's writes, or undoes them if the callback has refused. A deletion drops all
- * collections. Returns the outcome to use (enum troupe_outcome without TROUPE_STOP). */
-int entries__conclude(struct troupe_ctx *ctx, int outcome);
 /* Keeps the staged writes. */
 void entries__keep(struct entities *es, struct entity *e);
-void entries__undo(struct troupe_ctx *ctx);
 /* Rolls the collections back to their newest mark. `marked` is false if the entity had none. */
 void entries__roll_back(struct entities *es, struct entity *e, bool marked);
 
@@ -95,13 +84,6 @@ int entries__load(struct entities *es, struct entity *e, struct troupe_bytes byt
 struct entity_entries *entries__ensure(struct entities *es, struct entity *e);
 /* Notes that the store has written the owner's row, and applied its changes. */
 void entries__applied(struct entities *es, struct entity *e, const struct store_row *row);
-
-enum gap_remedy {
-    GAP_RESEND,  /* lost history records were given up: save again */
-    GAP_RELOAD,  /* the store has lost a commit */
-    GAP_DAMAGED, /* the stored row does not match its own entries */
-};
-enum gap_remedy entries__gap(struct entities *es, struct entity *e, const struct store_row *row);
 
 /* Frees the collections of an entity that loses its state. */
 void entries__forget(struct entities *es, struct entity *e);

@@ -1,16 +1,6 @@
 /* See entries.h. */
 #include "node/collections/entity/api.h"
 
-const struct troupe_collection *api__collection(const struct troupe_kind *def,
-                                                struct troupe_bytes name)
-{
-    for (size_t i = 0; i < def->collections_n; i++) {
-        if (troupe_bytes_equal(troupe_bytes_of(def->collections[i].name), name))
-            return &def->collections[i];
-    }
-    return NULL;
-}
-
 static int refuse(int rc, const char *text, const char **why)
 {
     *why = text;

@@ -14,10 +14,6 @@
 
 extern const struct system_owner overflow__owner;
 
-/* Makes room in the window. Call it before a change is recorded there, or a batch is tried. */
-void overflow__make_room(struct entities *es, struct entity *e);
-/* Like overflow__make_room during a batch: only lets the window grow. */
-void overflow__postpone(const struct entities *es, struct entity *e);
 /* Returns whether the entity has an archive, whether read or not. */
 bool overflow__exists(const struct entity *e);
 /* Has an active entity saved if chunks have expired, so that they leave the store. */

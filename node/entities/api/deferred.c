@@ -6,7 +6,6 @@
 
 #include "node/entities/dedup/scope.h"
 #include "node/entities/deferred/deferred.h"
-#include "node/transactions/entity/locks_impl.h"
 
 /* ---- owing ---- */
 
@@ -119,7 +118,8 @@ static struct deferred *owed(struct troupe_ctx *ctx, uint64_t number, bool *now)
     struct deferred *l = ctx->callable ? deferred__find(ctx->e, number) : NULL;
     if (l != NULL && ctx->participant != NULL) {
         note_use_in_transaction(ctx);
-        locks__spoil(ctx, TROUPE_FAILED_PRECONDITION, "a transaction cannot give a deferred reply");
+        locks__spoil_with(ctx, node_error(TROUPE_FAILED_PRECONDITION,
+                                          "a transaction cannot give a deferred reply"));
         l = NULL;
     }
     *now = l != NULL && l->phase == DEFERRED_NEW && ctx->status == (enum troupe_status)DEDUP_OWED;

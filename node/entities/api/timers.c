@@ -2,7 +2,6 @@
  * They run out in wake.c. */
 #include <stdlib.h>
 
-#include "node/collections/entity/system.h"
 #include "node/entities/entities_impl.h"
 #include "node/entities/run/provenance.h"
 

@@ -2,9 +2,9 @@
  * retry gets the same reply (dedup.h). */
 #include <stdio.h>
 
-#include "node/collections/entity/overflow.h"
 #include "node/entities/dedup/dedup_impl.h"
 #include "node/entities/dedup/scope.h"
+#include "node/entities/entities_impl.h"
 
 void dedup_call__account(struct entities *es, struct entity *e, size_t before)
 {

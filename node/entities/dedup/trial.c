@@ -3,7 +3,6 @@
 
 #include <stdlib.h>
 
-#include "node/collections/entity/overflow.h"
 #include "node/entities/dedup/archive_impl.h"
 #include "node/entities/dedup/scope.h"
 

@@ -2,7 +2,6 @@
  * when they come later than that. */
 #include <stdlib.h>
 
-#include "node/collections/entity/overflow.h"
 #include "node/entities/dedup/scope.h"
 #include "node/entities/deferred/deferred.h"
 

@@ -69,3 +69,13 @@ int format__from_json(const struct kind *k, uint32_t version, struct troupe_byte
     int rc = check_known(k->def, version, why);
     return rc != 0 ? rc : format_pack(arena, k->def->state, json, saved, why);
 }
+
+const struct troupe_collection *format_collection(const struct troupe_kind *def,
+                                                  struct troupe_bytes name)
+{
+    for (size_t i = 0; i < def->collections_n; i++) {
+        if (troupe_bytes_equal(troupe_bytes_of(def->collections[i].name), name))
+            return &def->collections[i];
+    }
+    return NULL;
+}

@@ -64,7 +64,7 @@ struct state_format {
     bool (*run_offer)(struct troupe_ctx *ctx, struct offer *o);
 };
 
-extern const struct state_format format_plugin, format_worker;
+extern const struct state_format format_plugin;
 
 /* Sets the format of each kind, including the kinds that workers may declare later. */
 void format__assign(struct kinds *kinds);
@@ -88,5 +88,9 @@ int format__from_json(const struct kind *k, uint32_t version, struct troupe_byte
  */
 int format_pack(struct arena *arena, const ProtobufCMessageDescriptor *type,
                 struct troupe_bytes json, struct troupe_bytes *saved, char why[JSON_WHY_BYTES]);
+
+/* Returns the kind's declaration of the collection, or NULL. */
+const struct troupe_collection *format_collection(const struct troupe_kind *def,
+                                                  struct troupe_bytes name);
 
 #endif

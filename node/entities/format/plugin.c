@@ -1,11 +1,9 @@
 /* The format of a plugin's kind: see format.h. The state in memory belongs to the plugin, so only
  * its callbacks can save, upgrade or replace the state. While some node knows only an older version
  * of the kind, states are saved in that version, `write_version`. */
-#include "node/collections/entity/api.h"
 #include "node/entities/format/format.h"
+#include "node/entities/format/offer.h"
 #include "node/entities/rollback/savepoint.h"
-#include "node/indexes/entity/indexing.h"
-#include "node/ops/entity/replace.h"
 
 /* ---- conversion ---- */
 
@@ -29,7 +27,7 @@ static int to_map_json(struct entities *es, const struct kind *k, struct entity 
 
 static const ProtobufCMessageDescriptor *entry_type(const struct kind *k, struct troupe_bytes name)
 {
-    const struct troupe_collection *declared = api__collection(k->def, name);
+    const struct troupe_collection *declared = format_collection(k->def, name);
     return declared != NULL ? declared->value : NULL;
 }
 
@@ -180,7 +178,7 @@ static bool tell(struct troupe_ctx *ctx, const struct offer *o)
         .type = o->news, .payload = o->before, .name = "", .kind = "", .method = ""};
     if (ctx->kind->def->info == NULL || o->first)
         return true;
-    ctx->barred = replace__bars(o);
+    ctx->barred = offer__bars(o);
     int outcome = handler__call_info(ctx, &info);
     ctx->info = NULL; /* an import makes further offers with this context */
     return (outcome >= 0 && ctx->status == TROUPE_OK) ||
@@ -193,10 +191,9 @@ static bool run_offer(struct troupe_ctx *ctx, struct offer *o)
     struct entity *e = ctx->e;
     void *own = e->state;
     e->state = NULL;
-    bool taken =
-        start(ctx, o) && ((o->keeps && !o->wants_read) || capture(ctx, &o->read)) && tell(ctx, o) &&
-        capture(ctx, &o->told) &&
-        (!ctx->kind->is_indexed || replace__take_rows(ctx, indexing__compute(ctx, OLD_ROWS_WRONG)));
+    bool taken = start(ctx, o) && ((o->keeps && !o->wants_read) || capture(ctx, &o->read)) &&
+                 tell(ctx, o) && capture(ctx, &o->told) &&
+                 (!ctx->kind->is_indexed || indexing__compute_offer(ctx));
     void *kept = taken && o->keeps ? e->state : own;
     if (taken && o->keeps)
         e->state = own;

@@ -3,8 +3,6 @@
 #include <stdio.h>
 
 #include "node/entities/run/results.h"
-#include "node/indexes/entity/indexing.h"
-#include "node/maps/tables_in.h"
 
 /* How many of the remembered crashes lie within the window. */
 static uint32_t recent_crashes(const struct entity_extra *x, uint64_t now_ns, uint64_t window_ns)

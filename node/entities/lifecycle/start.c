@@ -1,12 +1,9 @@
 /* An entity starts: from its row in the store, as new, or from what another node had in memory. */
 #include <stdio.h>
 
-#include "node/collections/entity/system.h"
 #include "node/entities/persist/deletion.h"
 #include "node/entities/run/results.h"
 #include "node/entities/snapshot.h"
-#include "node/plans/entity/backlog.h"
-#include "node/plans/entity/planning.h"
 #include "storage/conflicts.h"
 
 enum { NEWER_TOLD_S = 60 }; /* of each kind, that long at least between two lines in the log */
@@ -67,37 +64,11 @@ static void show_view(struct troupe_ctx *ctx)
     ctx->view = NULL;
 }
 
-/* A failover that loses a purge brings the name's old collections back. Only a row with a section
- * drops them again, so the next entity of that name has one from the start. */
-static void follow_purge(struct entities *es, struct entity *e)
-{
-    bool may_have_had =
-        es->kinds->all[e->kind].def->collections_n > 0 || kinds_has_mark(es->kinds, MARK_BACKLOG);
-    if (!e->tabled && may_have_had && kinds_has_mark(es->kinds, MARK_ENTRIES) &&
-        entity__extra(e) != NULL)
-        entries__ensure(es, e);
-}
-
-/* Resumes the plans. Saves a row that a rescue has left with pending changes or with a wake time.
- */
-static void resume(struct entities *es, struct entity *e)
-{
-    bool woken = e->woken;
-    planning__started(es, e);
-    if (entity__entries(e) == NULL)
-        return;
-    const struct plans *p = entity__plans(e);
-    bool is_due = p != NULL && p->counts[PLANS_LIVE_TASKS] + p->counts[PLANS_DELIVERABLE] > 0;
-    e->stale_wake |= woken && !e->woken && !is_due; /* no plan explains the wake time */
-    if (e->stale_wake)
-        save__check(es, e);
-}
-
 void entity__resume(struct entities *es, struct entity *e)
 {
     e->partial = false;
     entity__measure(es, e, e->state_bytes);
-    resume(es, e);
+    planning__resume(es, e);
     if (!runqueue__wait(es, e))
         mailbox__return(es, e);
 }
@@ -120,7 +91,7 @@ void entity__start(struct entities *es, struct entity *e, const struct store_row
     e->may_be_swept = row != NULL && store_may_sweep(row);
     versions__start(es, e, purged);
     if (row == NULL && e->purged)
-        follow_purge(es, e);
+        entries__follow_purge(es, e);
     e->absent = is_new;
     context__open(&ctx, es, e, NULL);
     int rc = row == NULL || snapshot_read_envelope(&s, row->envelope) ? 0 : TROUPE_EMALFORMED;
@@ -142,7 +113,7 @@ void entity__start(struct entities *es, struct entity *e, const struct store_row
         if (e->extra != NULL)
             e->extra->damaged = false;
         if (!e->partial)
-            resume(es, e);
+            planning__resume(es, e);
         if (warm) { /* nobody has used it now */
             es->warmed_n++;
             e->used_ns = used_ns;

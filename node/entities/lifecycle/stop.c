@@ -1,17 +1,5 @@
 /* An entity stops: persisted first, always. */
 #include "node/entities/entities_impl.h"
-#include "node/maps/keeper.h"
-#include "node/tasks/tasks_impl.h"
-
-/* Stops the entity, but keeps its memory until its keeper is settled: see maps/keeper.h. */
-static void stop_to_give_back(struct entities *es, struct entity *e)
-{
-    INVARIANT(e->io == IO_NONE);
-    if (e->phase == ENTITY_ACTIVE)
-        entity__move(es, e, ENTITY_STOPPING);
-    e->moving = true;
-    entity__enqueue(e, QUEUE_GIVE_BACK, &es->keepers->stopped, false);
-}
 
 bool entity__try_stop(struct entities *es, struct entity *e, enum troupe_stop_reason reason)
 {
@@ -20,11 +8,8 @@ bool entity__try_stop(struct entities *es, struct entity *e, enum troupe_stop_re
         return false;
     if (entity__quarantine_stopped(es, e))
         return false;
-    if (e->moving || (list_is_empty(&e->mailbox) && es->self->phase == RUNTIME_SERVING &&
-                      keeper__is_provisional(es, e))) {
-        stop_to_give_back(es, e);
+    if (keeper__takes_stop(es, e))
         return false;
-    }
     if (list_is_empty(&e->mailbox)) {
         tasks__leave_tickets(es, e);
         entity__end_state(es, e, reason);

@@ -1,9 +1,7 @@
 /* See check.h. */
 #include "node/entities/persist/check.h"
 
-#include "node/maps/tables_in.h"
-#include "node/ops/entity/purge.h"
-#include "node/plans/entity/planning.h"
+#include "node/entities/entities_impl.h"
 
 static bool is_alive(const struct entity *e)
 {
@@ -35,7 +33,7 @@ static void report(struct entities *es, uint8_t kind, const struct store_key *ke
 {
     es->check->lost_n++;
     losses__reverted(es, key);
-    tables_in__tell_topic(es, kind, key->id, TOPIC_RESET);
+    publish__notify(es, kind, key->id, TOPIC_RESET);
     /* The stored row may have plans that are due again. */
     UPCALL(es->fx->upcalls, must_wake, key, es->fx->now.wall_ms);
     ownership_note_loss(es->ownership, key->pid);
@@ -238,7 +236,7 @@ static void advance(struct entities *es)
     size_t n = c->phase == CHECK_COMMITS ? list_commits(es, keys) : list_entities(es, keys, ids);
     if (n > 0) {
         c->slot.request.u.load = (struct store_load){
-            .keys = keys, .keys_n = n, .mark_secret = purge__mark_secret(es), .bare = true};
+            .keys = keys, .keys_n = n, .mark_secret = load__mark_secret(es), .bare = true};
         slot_submit(es->fx, &c->slot, STORE_LOAD);
     } else if (c->is_wanted) {
         c->is_unsure = true; /* the answers so far may be from the server before */

@@ -17,15 +17,9 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "node/collections/entity/entries.h"
+#include "common/base/section.h"
 #include "node/entities/persist/check.h"
 #include "node/entities/run/results.h"
-#include "node/indexes/entity/backfill.h"
-#include "node/maps/rows_warning.h"
-#include "node/maps/tables_out.h"
-#include "node/plans/entity/backlog.h"
-#include "node/plans/entity/planning.h"
-#include "node/trail/entity/trail.h"
 #include "storage/conflicts.h"
 
 /* The entity's row is no longer on its way: what is next for it. */
@@ -70,10 +64,8 @@ static void row_written(struct entities *es, struct store_row *row)
     if (row->version > row->base.version)
         check__confirmed(es, e->kind, row, false);
     e->stale_wake &= !row->wake.changed;
-    if (row->index_changed)
-        backfill__saved(es, e);
-    if (entity__entries(e) != NULL)
-        entries__applied(es, e, row);
+    EACH_FEATURE (es, f, written)
+        f->written(es, e, row);
     entity__mark_unwritten(es, e, false);
     bool alive = e->phase == ENTITY_ACTIVE || e->phase == ENTITY_STOPPING;
     if (alive) {
@@ -91,11 +83,8 @@ static void row_written(struct entities *es, struct store_row *row)
         locked__saved(es, e);
         e->unsure = false;
         gate__open(es, e);
-        planning__saved(es, e);
-        if (e->extra != NULL)
-            backlog__review(es, e);
-        if (row->tables == STORE_TABLES_STATE)
-            tables_out__given(es, e, row);
+        EACH_FEATURE (es, f, saved)
+            f->saved(es, e, row);
     } else if (e->phase == ENTITY_CRASHED) { /* this much of it survived the crash */
         e->saved = row->version;
         gate__open(es, e);

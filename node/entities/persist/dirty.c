@@ -1,14 +1,19 @@
 /* Entities with changes that are not persisted yet, and when it is their turn: those that somebody
  * waits for, those whose change is old enough, and, oldest first, the others. */
-#include "node/collections/entity/system.h"
-#include "node/indexes/entity/indexing.h"
-#include "node/maps/keeper.h"
-#include "node/plans/entity/planning.h"
-#include "node/trail/entity/trail.h"
+#include "node/entities/entities_impl.h"
 
 uint32_t dirty__low_ms(const struct entities *es)
 {
     return (uint32_t)(es->fx->now.mono_ns / NS_PER_MS);
+}
+
+static bool is_urgent(const struct entities *es, const struct entity *e)
+{
+    EACH_FEATURE (es, f, is_urgent) {
+        if (f->is_urgent(e))
+            return true;
+    }
+    return false;
 }
 
 /* Where a dirty entity waits for its turn. Not while it is being saved: the end of that puts it
@@ -23,8 +28,8 @@ void save__enqueue(struct entities *es, struct entity *e)
         entity__enqueue(e, QUEUE_LOCKED, &es->locked.queue, false);
     else if (e->durable > e->saved)
         entity__enqueue(e, QUEUE_DURABLE, &es->durable_queue, false);
-    else if (e->phase != ENTITY_ACTIVE || e->stop_idle || e->slowed || indexing__is_unsaved(e) ||
-             es->self->phase == RUNTIME_STOPPING || system__unsaved_bytes(e) > ENTRIES_EARLY_BYTES)
+    else if (e->phase != ENTITY_ACTIVE || e->stop_idle || e->slowed ||
+             es->self->phase == RUNTIME_STOPPING || (e->extra != NULL && is_urgent(es, e)))
         entity__enqueue(e, QUEUE_DUE, &es->due_queue, false);
     else
         entity__enqueue(e, QUEUE_DIRTY, &es->kinds->all[e->kind].dirty, false);
@@ -75,7 +80,7 @@ void save__check(struct entities *es, struct entity *e)
         entity__postpones(e, AFTER_LOCK_CHECK))
         return;
     e->given = 0;
-    if (entity__is_clean(e) && entity__entries(e) != NULL) {
+    if (entity__is_clean(e) && e->extra != NULL && e->extra->entries != NULL) {
         save__touch(es, e);
     } else if (entity__is_clean(e)) {
         e->saved--;

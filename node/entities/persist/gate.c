@@ -4,7 +4,7 @@
  * nothing overtakes its head. */
 #include <stdlib.h>
 
-#include "node/maps/rows_warning.h"
+#include "node/entities/entities_impl.h"
 
 void gate__post(struct entities *es, const struct entity *e, struct message *m)
 {
@@ -32,7 +32,7 @@ static void let_out(struct entities *es, struct entity *e, struct message *m)
     result->ack = result->version <= e->saved ? TROUPE_ACK_DURABLE : TROUPE_ACK_MEMORY;
     if (result->ack == TROUPE_ACK_MEMORY)
         losses__acked(e, result->version);
-    if (rows_warning__of(e) != NULL)
+    if (e->extra != NULL && e->extra->maps != NULL)
         rows_warning__attach(es, e, m);
     request_complete(es->calls, m);
 }

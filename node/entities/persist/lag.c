@@ -1,5 +1,5 @@
 /* How far the store is behind what is in memory. */
-#include "node/transactions/entity/locks_impl.h"
+#include "node/entities/entities_impl.h"
 
 enum { LOOK_MAX = 64 };
 
@@ -71,26 +71,13 @@ static bool has_older(const struct list *queue, uint64_t since_ns)
     return false;
 }
 
-/* An entity with an undecided change is in no queue. One whose transaction has waited in line has
- * no earlier change to save. */
-static bool has_older_lock(const struct entities *es, uint64_t since_ns)
-{
-    for (struct list *l = es->locks->all.next; l != &es->locks->all; l = l->next) {
-        const struct entity_lock *lock = LIST_ENTRY(l, struct entity_lock, link);
-        bool has_waited = lock->idle_ns > lock->since_ns;
-        if (lock->e->undecided && lock->e->dirty_ns <= since_ns && !has_waited)
-            return true;
-    }
-    return false;
-}
-
 bool entities_hurry(struct entities *es, uint64_t since_ns)
 {
     entities_persist_all(es);
     for (uint32_t i = 0; i < es->self->config.saves_in_flight_max; i++)
         if (es->saves[i].used && es->saves[i].oldest_ns <= since_ns)
             return true;
-    if (es->locks_n > 0 && has_older_lock(es, since_ns))
+    if (locks__hide_change(es, since_ns))
         return true;
     /* After a save that met a lock, dirty_ns may be that of a later change. */
     return !list_is_empty(&es->locked.queue) || has_older(&es->due_queue, since_ns) ||

@@ -11,9 +11,7 @@
  * by halves (batch_size.c) until that row stands alone. Its entity is left alone for a while. */
 #include <stdlib.h>
 
-#include "node/maps/rows_warning.h"
-#include "node/maps/tables_in.h"
-#include "node/ops/entity/purge.h"
+#include "node/entities/entities_impl.h"
 
 /* Entities that were dropped meanwhile are in no table: nobody else knows them. */
 static void load_free_dropped(struct entities *es, const struct load_batch *b)
@@ -34,7 +32,6 @@ void load__close(struct entities *es)
         free(es->loads[i].entities);
     }
     free(es->loads);
-    tables_in__close(es);
 }
 
 /* A purge may still remove it: it waits outside of the queue until that is over. */
@@ -71,6 +68,11 @@ static uint32_t load_fill(struct entities *es, struct load_batch *b)
     return n;
 }
 
+uint64_t load__mark_secret(const struct entities *es)
+{
+    return name_text_hash(troupe_bytes_of(es->self->cluster_uid));
+}
+
 /* Asks for what is not settled yet, or the first part of it. */
 static void load_send(struct entities *es, struct load_batch *b, uint32_t part_n)
 {
@@ -81,7 +83,7 @@ static void load_send(struct entities *es, struct load_batch *b, uint32_t part_n
     arena_reset(&b->arena);
     b->request = (struct store_request){.data = es, .op = STORE_LOAD, .arena = &b->arena};
     b->request.u.load = (struct store_load){
-        .keys = b->keys + b->from, .keys_n = part_n, .mark_secret = purge__mark_secret(es)};
+        .keys = b->keys + b->from, .keys_n = part_n, .mark_secret = load__mark_secret(es)};
     for (uint32_t i = 0; es->kinds->maps_n > 0 && i < part_n; i++)
         b->request.u.load.mapped |= es->kinds->all[b->entities[b->from + i]->kind].map != 0;
     effects_submit(es->fx, &b->request, &b->callback);
@@ -106,11 +108,10 @@ void load__flush(struct entities *es)
 uint64_t load__next_ns(const struct entities *es)
 {
     bool waits = !list_is_empty(&es->load_queue) && es->load_retry_ns > es->fx->now.mono_ns;
-    uint64_t tables_ns = tables_in__next_ns(es);
-    return waits && es->load_retry_ns < tables_ns ? es->load_retry_ns : tables_ns;
+    return waits ? es->load_retry_ns : UINT64_MAX;
 }
 
-static bool has_batch(const struct entities *es)
+bool load__is_out(const struct entities *es)
 {
     for (uint32_t i = 0; i < es->self->config.loads_in_flight_max; i++) {
         if (es->loads[i].used)
@@ -121,12 +122,7 @@ static bool has_batch(const struct entities *es)
 
 bool load_is_wanted(const struct entities *es)
 {
-    return has_batch(es) || !list_is_empty(&es->load_queue);
-}
-
-bool load__is_out(const struct entities *es)
-{
-    return has_batch(es) || tables_in__is_out(es);
+    return load__is_out(es) || !list_is_empty(&es->load_queue);
 }
 
 uint64_t load_sent_ns(const struct entities *es)
@@ -282,7 +278,6 @@ void load__go_on(struct entities *es)
         if (es->loads[i].came)
             start_some(es, &es->loads[i]);
     }
-    tables_in__go_on(es);
 }
 
 /* Smaller loads may do better if this one was too large, or one of its rows ends the server. */
@@ -334,5 +329,5 @@ int load__init(struct entities *es)
         if (b->keys == NULL || b->epochs == NULL || b->entities == NULL)
             return TROUPE_ENOMEM;
     }
-    return tables_in__init(es);
+    return 0;
 }

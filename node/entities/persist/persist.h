@@ -58,6 +58,8 @@ void load__go_on(struct entities *es);
 /* Returns whether a background load may be sent: no load is queued or backing off, and a batch
  * stays free for the next call (or all batches are free). */
 bool load__has_room(const struct entities *es);
+/* Returns the secret for store_mark_hash, by which the store finds purge marks. */
+uint64_t load__mark_secret(const struct entities *es);
 
 /* ---- gate.c ---- */
 

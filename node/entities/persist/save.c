@@ -8,11 +8,9 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "common/base/index_set.h"
 #include "node/entities/run/results.h"
 #include "node/entities/snapshot.h"
-#include "node/indexes/entity/indexing.h"
-#include "node/maps/map_fit.h"
-#include "node/maps/tables_out.h"
 
 enum {
     SAVE_FILL_MS = 20, /* for one commit */
@@ -64,7 +62,7 @@ int save__capture(struct entities *es, struct entity *e, struct arena *arena, st
         snprintf(why, why_bytes, "out of memory while saving the state");
         return TROUPE_ENOMEM;
     }
-    row->index_changed = indexing__must_write(&es->kinds->all[e->kind], e);
+    row->index_changed = es->kinds->all[e->kind].is_indexed && indexing__must_write(e);
     row->wake.changed |= e->stale_wake;
     if (!row->deleted) {
         e->transient = false; /* that is in the row, too */
@@ -272,7 +270,6 @@ int save__init(struct entities *es)
     uint32_t n = es->self->config.saves_in_flight_max;
     es->save_batch_size = es->self->config.save_rows_max;
     es->save_overlap.single_writer = es->self->config.single_writer;
-    es->transaction_overlap.single_writer = es->self->config.single_writer;
     es->saves = calloc(n, sizeof *es->saves);
     if (es->saves == NULL)
         return TROUPE_ENOMEM;

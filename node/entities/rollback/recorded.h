@@ -4,9 +4,6 @@
 
 #include "node/entities/snapshot.h"
 
-struct collections;
-struct plans;
-
 /* The bytes are in the savepoint's arena. */
 struct recorded {
     /* Fields of struct entity. */
@@ -16,16 +13,19 @@ struct recorded {
 
     struct snapshot snapshot; /* from which a transaction in doubt builds its witness */
 
-    struct troupe_bytes history;    /* the struct history_summary, if there was one */
-    uint64_t trying, tried_version; /* see struct planning */
-    struct collections *marked;     /* the entity's collections, while they have our mark */
-    struct plans *marked_plans;     /* the entity's plans, while they have our mark */
+    struct entities *es;       /* NULL: the features have no marks */
+    void *marks[FEATURES_MAX]; /* in the order of es->features */
 };
 
 /* Each returns 0 or TROUPE_ENOMEM. */
 int recorded__keep(struct recorded *r, struct entities *es, struct entity *e, struct arena *arena);
 int recorded__restore(struct recorded *r, struct entities *es, struct entity *e);
-/* Removes the marks from the collections and the plans, if they have them. */
+/* Removes the features' marks, if they have them. */
 void recorded__release(struct recorded *r);
+/* Forgets the marks instead, for an entity whose features drop their data. */
+static inline void recorded__abandon(struct recorded *r)
+{
+    r->es = NULL;
+}
 
 #endif

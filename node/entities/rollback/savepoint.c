@@ -1,7 +1,6 @@
 /* See savepoint.h. This file orders the parts, and restores the request ids. */
 #include "node/entities/rollback/savepoint.h"
 
-#include "node/collections/entity/overflow.h"
 #include "node/entities/dedup/trial.h"
 #include "node/entities/format/format.h"
 
@@ -21,8 +20,7 @@ int savepoint_take(struct savepoint *s, struct troupe_ctx *ctx, unsigned parts)
         overflow__make_room(ctx->es, ctx->e); /* recorded__keep does the same */
     s->parts = parts;
     s->window = NULL;
-    s->recorded.marked = NULL;
-    s->recorded.marked_plans = NULL;
+    s->recorded.es = NULL;
     arena_init(&s->arena, CHUNK_BYTES, 0);
     int rc = undo__begin(&s->effects, ctx, &s->arena, (parts & SAVEPOINT_RECORDED) != 0);
     /* Before the request ids, because writing a trail record changes the window. */

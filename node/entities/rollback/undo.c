@@ -4,9 +4,7 @@
 
 #include <stdlib.h>
 
-#include "node/collections/entity/entries.h"
 #include "node/entities/deferred/deferred.h"
-#include "node/plans/entity/planning.h"
 
 struct undo__timer {
     struct entity_timer timer;
@@ -52,9 +50,8 @@ static bool keep_topics(struct undo *u, const struct entity_extra *x, struct are
 int undo__begin(struct undo *u, struct troupe_ctx *ctx, struct arena *arena, bool spans_steps)
 {
     const struct entity_extra *x = ctx->e->extra;
-    const struct plans *p = entity__plans(ctx->e);
     *u = (struct undo){.call_id = ctx->es->next_call_id,
-                       .last_sequence = p == NULL ? 0 : p->last_sequence,
+                       .last_sequence = planning__last_sequence(ctx->e),
                        .planned = ctx->planned,
                        .spans_steps = spans_steps};
     bool kept = x == NULL || ((x->timers_n == 0 || keep_timers(u, x, arena)) &&
@@ -148,10 +145,8 @@ int undo__effects(const struct undo *u, struct troupe_ctx *ctx)
     entries__undo(ctx);
     deferred__undo(ctx);
     ctx->index_update = NULL;
-    if (ctx->planned && entity__plans(ctx->e) != NULL) {
-        plans_undo(entity__plans(ctx->e));
-        entity__plans(ctx->e)->last_sequence = u->last_sequence;
-    }
+    if (ctx->planned)
+        planning__undo(ctx->e, u->last_sequence);
     ctx->planned = u->planned;
     int rc = put_timers_back(u, ctx);
     return rc == 0 ? put_topics_back(u, ctx) : rc;

@@ -9,7 +9,7 @@
 #ifndef TROUPE_NODE_ENTITIES_RUN_ADMIT_H
 #define TROUPE_NODE_ENTITIES_RUN_ADMIT_H
 
-#include "node/entities/entity.h"
+#include "node/entities/features.h"
 
 enum entity_wait {
     /* The entity is not active: it is loading, stopping, crashed or quarantined. */
@@ -38,7 +38,7 @@ enum entity_wait {
     WAITS_ALL = WAIT_PHASE | WAIT_LEASE | WAIT_FROZEN | WAITS_TURN | WAIT_CODE,
 };
 
-enum entity_input {
+enum entity_input : uint8_t {
     INPUT_MESSAGE, /* a call, a cast or a reply */
     INPUT_EVENT,   /* of a topic that the entity subscribes to */
     INPUT_FROZEN,  /* a reply or an event that arrives while the partition is frozen */
@@ -122,9 +122,9 @@ static inline unsigned entity__callback_waits(const struct entities *es, const s
     if (__builtin_expect(
             e->phase == ENTITY_ACTIVE && !in_worker && !e->in_transaction && !e->partial, 1))
         return 0;
-    bool runs_now = e->state != NULL && e->state == es->worker_entity;
+
     return (e->phase != ENTITY_ACTIVE ? WAIT_PHASE : 0) |
-           (in_worker && !runs_now ? WAIT_WORKER : 0) |
+           (in_worker && !errands__is_running(es, e) ? WAIT_WORKER : 0) |
            (es->kinds->all[e->kind].paused ? WAIT_CODE : 0) | (e->in_transaction ? WAIT_LOCK : 0) |
            (e->partial ? WAIT_PLANS : 0);
 }

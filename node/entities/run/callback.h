@@ -33,37 +33,26 @@ void runqueue__tick(struct entities *es);
 void runqueue__forget(struct entities *es, struct entity *e);
 void runqueue__close(struct entities *es);
 
-/* ---- workers/entity/keep.c: kinds whose callbacks run in a worker; see workers/entity/errand.h
- * ---- */
-
-enum { ERRAND_ASKED = -100 }; /* pseudo-outcome: the callback needs a worker's result first */
-
-/* Returns whether this `info` callback needs a worker's result that has not arrived. If so, makes
- * the callback the entity's next errand. */
-bool errands__has_to_ask(struct entities *es, struct entity *e, const struct troupe_info *info,
-                         struct info_origin origin);
-/* Returns whether the `info` callback can run now. Call this before dequeuing a timer, reminder or
- * event: on false, the input must stay queued until the worker has answered. */
-static inline bool errands__may_tell(struct entities *es, struct entity *e,
-                                     const struct troupe_info *info, struct info_origin origin)
-{
-    return es->kinds->all[e->kind].worker == NULL || !errands__has_to_ask(es, e, info, origin);
-}
-/* Schedules a worker's entity to process its next input at the end of the node's turn. */
-void errands__want(struct entities *es, struct entity *e);
-/* Puts a message back at the front of the mailbox until the worker has answered. Returns
- * false if too many messages wait; the message is then refused. */
-bool errands__keep(struct entities *es, struct entity *e, struct message *m);
-/* Returns the wall-clock time that decides which plans are due. While a worker's result is being
- * applied, this is the time at which the errand's callback was chosen. */
-uint64_t errands__now_ms(const struct entities *es, const struct entity *e);
-/* Returns whether the entity has an errand outstanding, or is scheduled by errands__want. */
-bool errands__is_busy(const struct entities *es, const struct entity *e);
-/* Returns the number that the worker uses for the current call's deferred reply. Returns 0 for a
- * kind in C, where the node chooses the number. */
-uint64_t errands__deferred_number(const struct troupe_ctx *ctx);
-
 /* ---- callbacks ---- */
+
+/* The outcomes that only the node's own callbacks return. Like errors, they are negative. */
+enum node_outcome {
+    /* The callback needs a worker's result. Its input stays queued, and runs again from its
+     * beginning when the result is there. So a lost worker changes nothing. */
+    OUTCOME_NEEDS_WORKER = -100,
+};
+
+/* The SDKs name a reminder or timer "method label". The label can be a user's data. */
+static inline struct troupe_bytes info__timed_method(const struct troupe_info *i)
+{
+    return troupe_bytes(i->name, strcspn(i->name, " "));
+}
+
+/* Returns whether the callback is a timer or reminder, which waits outside the mailbox. */
+static inline bool info__is_timed(const struct troupe_info *i)
+{
+    return i->type == TROUPE_INFO_TIMER || i->type == TROUPE_INFO_REMINDER;
+}
 
 /* Actions that a context forbids even though it is `callable`: see ops/entity/replace.h. */
 enum context_bar { BAR_REMIND = 1, BAR_SEND = 2, BAR_CAST = 4, BAR_PUBLISH = 8, BAR_ENTRIES = 16 };
@@ -238,15 +227,11 @@ void subscriber__run(struct entities *es, struct entity *e, struct message *m,
 /* Takes the events out of the mailbox, and counts them as missed. */
 void subscriber__miss_waiting(struct entities *es, struct entity *e);
 
-/* ---- handler.c; keeper__meets is in maps/keeper.c ---- */
+/* ---- handler.c ---- */
 
 /* Runs a message on an active entity and applies the handler's outcome. Consumes m. */
 void handler__run(struct entities *es, struct entity *e, struct message *m,
                   enum entity_input input);
-/* Intercepts a call of $keeper, or a message for a table-backed entity (maps/keeper.h). Returns
- * false if the caller must pass the message to handler__run. */
-bool keeper__meets(struct entities *es, struct entity *e, struct message *m,
-                   enum entity_input input);
 /* Runs a message through keeper__meets, if that applies, and then through handler__run. The effects
  * belong to the message's trace, even if another call's trace is current. */
 static inline void handler__run_traced(struct entities *es, struct entity *e, struct message *m,
@@ -413,6 +398,9 @@ void view__withdraw(struct entities *es, struct entity *e);
 /* Notifies the watchers of the entity's topic that earlier events are void, because the entity was
  * purged or has reverted to its saved state. */
 void view__reset(struct entities *es, const struct entity *e);
+/* Sends `method` to the entity's topic (node/topics). The entity need not be in memory. */
+void publish__notify(struct entities *es, uint8_t kind, struct troupe_bytes id,
+                     enum topic_method method);
 /* Clears extra->gated_view if that view is m, a message being dropped from the gate. */
 void view__aborted(const struct entity *e, const struct message *m);
 static inline bool message_is_view(const struct message *m)
@@ -426,7 +414,7 @@ void view__answer(struct entities *es, const struct entity *e, struct message *m
  * list. e->extra must exist. */
 struct subscription **publish__subscription(const struct entity *e, struct troupe_bytes topic);
 void publish__unsubscribe(struct entities *es, struct entity *e, struct subscription **at);
-/* Discards the view, subscriptions and ended outputs of an entity that loses its state.
+/* Discards the view and subscriptions of an entity that loses its state.
  * view_is_right: cached copies of the view stay correct until the next start, so watchers are not
  * notified. */
 void publish__forget(struct entities *es, struct entity *e, bool view_is_right);
@@ -444,7 +432,6 @@ static inline bool limit__is_near(const struct entities *es, struct entity *e, s
     return (e->large || payload_bytes >= PAYLOAD_LARGE_BYTES) &&
            limit__may_exceed(es, e, payload_bytes);
 }
-typedef int (*limit_run_cb)(struct troupe_ctx *ctx, struct message *m, struct troupe_bytes payload);
 /* Calls `run` and returns its outcome. If the state has become too large, undoes the callback and
  * sets the reply to TROUPE_RESOURCE_EXHAUSTED. */
 int limit__run(struct troupe_ctx *ctx, struct message *m, struct troupe_bytes payload,

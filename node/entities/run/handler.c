@@ -4,25 +4,11 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#include "node/access/entity/guard.h"
-#include "node/collections/entity/entries.h"
 #include "node/entities/deferred/deferred.h"
 #include "node/entities/persist/deletion.h"
 #include "node/entities/rollback/atomic.h"
 #include "node/entities/run/dangling.h"
 #include "node/entities/run/results.h"
-#include "node/history/history.h"
-#include "node/indexes/entity/indexing.h"
-#include "node/maps/tables_in.h"
-#include "node/maps/tables_out.h"
-#include "node/ops/entity/entries_call.h"
-#include "node/ops/entity/hot.h"
-#include "node/ops/entity/import.h"
-#include "node/ops/entity/purge.h"
-#include "node/plans/entity/backlog.h"
-#include "node/plans/entity/planning.h"
-#include "node/tasks/tasks_impl.h"
-#include "node/transactions/entity/locks_impl.h"
 
 enum { OUTCOME_MASK = 15 };
 
@@ -92,7 +78,7 @@ static void crash(struct troupe_ctx *ctx)
  * crashes. */
 __attribute__((noinline)) static void break_off(struct troupe_ctx *ctx, int outcome)
 {
-    if (outcome == ERRAND_ASKED) {
+    if (outcome == OUTCOME_NEEDS_WORKER) {
         context__close(ctx);
         errands__keep(ctx->es, ctx->e, ctx->m);
         return;
@@ -265,6 +251,22 @@ static void run_lost(struct troupe_ctx *ctx)
     conclude(ctx, TROUPE_UNCHANGED);
 }
 
+/* Returns NULL for a method that needs no context, or that has run before it gets here. */
+static built_in_cb find_built_in(const struct entities *es, uint16_t method)
+{
+    if (method == METHOD_GET)
+        return run_get;
+    if (method == METHOD_LATER)
+        return run_lost;
+    EACH_FEATURE (es, f, methods) {
+        for (const struct feature_method *own = f->methods; own->run != NULL; own++) {
+            if (own->method == method)
+                return own->run;
+        }
+    }
+    return NULL;
+}
+
 /* Returns whether the policy lets a built-in method run now. If not, m is consumed. */
 static bool admit_built_in(struct entities *es, struct entity *e, struct message *m,
                            enum entity_input input)
@@ -277,56 +279,19 @@ static bool admit_built_in(struct entities *es, struct entity *e, struct message
 static void run_built_in(struct entities *es, struct entity *e, struct message *m,
                          enum entity_input input)
 {
-    void (*run)(struct troupe_ctx *) = NULL;
     if (!method_has(m->method, BUILT_IN_VISITS))
         entity__use(es, e);
     if (guard__applies(&es->kinds->all[e->kind], m) && !admit_built_in(es, e, m, input))
         return;
-    switch ((enum built_in_method)m->method) {
-    case METHOD_IMPORT:
-        run = import__run;
-        break;
-    case METHOD_ENTRIES:
-        run = entries_call__run;
-        break;
-    case METHOD_HISTORY:
-        run = history__run_read;
-        break;
-    case METHOD_CLEAR_HISTORY:
-        run = history__run_clear;
-        break;
-    case METHOD_VIEW:
+    if (m->method == METHOD_VIEW) {
         view__answer(es, e, m);
         return;
-    case METHOD_PURGE: /* the purge was queued while the entity was taken from its tables */
+    }
+    if (m->method == METHOD_PURGE) { /* it was queued while the entity was taken from its tables */
         purge__run(es, m);
         return;
-    case METHOD_GET:
-        run = run_get;
-        break;
-    case METHOD_PLANS:
-        run = plans_call__run;
-        break;
-    case METHOD_TASK:
-        run = tasks__receive_report;
-        break;
-    case METHOD_OUTPUT:
-        run = tasks__read_output;
-        break;
-    case METHOD_ROLES:
-        run = roles__run;
-        break;
-    case METHOD_LATER:
-        run = run_lost;
-        break;
-    case METHOD_INDEX:
-        run = visit__run;
-        break;
-    case METHOD_QUERY:
-    case METHOD_TRANSACTION:
-    case METHOD_KEEPER: /* keeper__meets has run it */
-        break;
     }
+    built_in_cb run = find_built_in(es, m->method);
     bool transacts = m->method == METHOD_TRANSACTION || m->transaction != 0;
     INVARIANT(run != NULL || transacts);
     if (e->owes && deferred__joins(es, e, m))
@@ -363,7 +328,8 @@ static inline int call_handler(struct troupe_ctx *ctx, struct message *m,
     void *state = ctx->e->state;
     const void *request = NULL;
     int outcome;
-    uint64_t begun_ns = ctx->es->hot == NULL ? 0 : turn_clock_ns(&ctx->es->fx->turn);
+    uint64_t begun_ns =
+        (ctx->es->hooks & HOOK_PROFILE) == 0 ? 0 : turn_clock_ns(&ctx->es->fx->turn);
     if (method->handle != NULL) {
         request = troupe_parse(ctx, method->request, payload);
         if (request == NULL)
@@ -381,7 +347,7 @@ static inline int call_handler(struct troupe_ctx *ctx, struct message *m,
                                       outcome);
     }
     callback_end(ctx->es);
-    if (begun_ns != 0 && outcome != ERRAND_ASKED)
+    if (begun_ns != 0 && outcome != OUTCOME_NEEDS_WORKER)
         hot__note(ctx->es, ctx->e, (uint8_t)m->method, payload.len + ctx->payload.len, begun_ns);
     return outcome;
 }
@@ -414,7 +380,7 @@ static inline bool has_rejected(const struct troupe_ctx *ctx, int outcome)
 void handler__run(struct entities *es, struct entity *e, struct message *m, enum entity_input input)
 {
     INVARIANT(!m->waiting && !m->gated);
-    if (__builtin_expect((es->asides_n | m->transaction) != 0, 0) &&
+    if (__builtin_expect(((es->hooks & HOOK_ORDER) | m->transaction) != 0, 0) &&
         locks__intercept(es, e, m, input))
         return;
     if (m->sent && planning__intercept(es, e, m, input))

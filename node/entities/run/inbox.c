@@ -3,12 +3,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#include "node/access/entity/guard.h"
-#include "node/maps/tables_in.h"
-#include "node/ops/entity/purge.h"
-#include "node/tasks/tasks_impl.h"
-#include "node/transactions/entity/locks_impl.h"
-#include "node/workers/entity/errand.h"
+#include "node/entities/entities_impl.h"
 
 static struct entity *entity_for(struct entities *es, struct message *m)
 {

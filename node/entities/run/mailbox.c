@@ -1,6 +1,5 @@
 /* Messages that wait for their entity. */
 #include "node/entities/entities_impl.h"
-#include "node/transactions/entity/locks_impl.h"
 
 /* Calls that wait for others of a kind that takes long would have been executed by now if it did
  * not: none is refused for that. */
@@ -71,7 +70,7 @@ void mailbox__reroute_one(struct entities *es, struct message *m)
 void mailbox__return(struct entities *es, struct entity *e)
 {
     subscriber__miss_waiting(es, e); /* later events would overtake them */
-    if (es->asides_n != 0)
+    if ((es->hooks & HOOK_ORDER) != 0)
         asides__take_later_calls(es, e);
     mailbox__reroute(es, &e->mailbox);
 }

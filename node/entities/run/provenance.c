@@ -1,8 +1,6 @@
 /* See provenance.h. */
 #include "node/entities/run/provenance.h"
 
-#include "node/workers/entity/errand.h"
-
 const char *provenance__via_name(enum rpc_via via)
 {
     static const char *const names[] = {
@@ -48,9 +46,9 @@ static const char *via_of_info(const struct troupe_info *info)
 static const char *method_of_info(struct troupe_ctx *ctx)
 {
     const struct troupe_info *info = ctx->info;
-    if (ctx->kind->worker == NULL || !errands__is_timed(info) || info->name[0] == '\0')
+    if (ctx->kind->worker == NULL || !info__is_timed(info) || info->name[0] == '\0')
         return via_of_info(info);
-    struct troupe_bytes method = arena_copy(&ctx->es->scratch, errands__timed_method(info));
+    struct troupe_bytes method = arena_copy(&ctx->es->scratch, info__timed_method(info));
     return method.data == NULL ? "" : (const char *)method.data;
 }
 
@@ -62,10 +60,9 @@ struct provenance provenance__of(struct troupe_ctx *ctx)
         p.method = kind_method_name(ctx->kind, ctx->m->method);
         p.sender = message_sender(ctx->m);
     } else if (ctx->info != NULL) {
-        const struct worker_entity *a = errands__worker_entity(ctx->es, ctx->e);
-        bool is_todo = a != NULL && a->todo != 0;
-        p.via = is_todo ? worker_type_names[errands__next_todo(a)] : via_of_info(ctx->info);
-        p.method = is_todo ? p.via : method_of_info(ctx);
+        const char *todo = errands__todo_name(ctx->es, ctx->e);
+        p.via = todo != NULL ? todo : via_of_info(ctx->info);
+        p.method = todo != NULL ? todo : method_of_info(ctx);
     }
     return p;
 }
@@ -84,7 +81,7 @@ struct trace_context provenance__trace_after(const struct troupe_ctx *ctx, uint6
                                              bool repeats)
 {
     struct trace_context trace = provenance__trace(ctx);
-    bool is_chained = ctx->info != NULL && errands__is_timed(ctx->info) && !is_outcome(ctx->info);
+    bool is_chained = ctx->info != NULL && info__is_timed(ctx->info) && !is_outcome(ctx->info);
     if (trace.relation != TRACE_NONE && (repeats || is_chained || wait_ms > TRACE_WAIT_MS_MAX))
         trace.relation = TRACE_LINK;
     return trace;

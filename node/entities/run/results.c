@@ -1,10 +1,6 @@
 /* See results.h. */
 #include "node/entities/run/results.h"
 
-#include "node/plans/entity/planning.h"
-#include "node/transactions/entity/locks.h"
-#include "node/workers/results.h"
-
 /* Returns whether a handler has chosen the error, or a check of the request or its caller. */
 static bool is_refusal(enum troupe_status status, const struct troupe_cause *cause)
 {
@@ -20,11 +16,8 @@ struct failure results__describe(struct rpc_error error, const struct errand_res
                         .error_class = cause.code,
                         .status = error.status,
                         .text = error.text};
-    if (result != NULL && !f.is_refusal) {
-        f.error_class = result->error_class;
-        f.frame = result->error_frame;
-        f.stack = result->error_stack;
-    }
+    if (result != NULL && !f.is_refusal)
+        errands__describe_exception(result, &f);
     return f;
 }
 
@@ -38,16 +31,15 @@ static struct failure describe_crash(const char *why)
 /* Returns a failure with the status OK if the callback has succeeded. */
 static struct failure describe_callback(const struct troupe_ctx *ctx, int outcome)
 {
-    const struct participant *p = ctx->participant;
-    bool is_spoiled = ctx->status == TROUPE_OK && p != NULL && p->state == PARTICIPANT_REFUSED;
+    const struct rpc_error *spoiled = ctx->status == TROUPE_OK ? locks__why_spoiled(ctx) : NULL;
+    bool is_spoiled = spoiled != NULL;
     if (!outcome_is_valid(outcome))
         return describe_crash(ctx->crash[0] != '\0' ? ctx->crash
                                                     : "its handler returned no valid outcome");
     if (ctx->status == TROUPE_OK && !is_spoiled)
         return (struct failure){.status = TROUPE_OK};
-    struct failure f = results__describe(is_spoiled ? p->error : context__error(ctx), ctx->result);
-    bool is_rejected =
-        is_spoiled || (ctx->undone && ctx->result != NULL && ctx->result->what == ERRAND_WORKED);
+    struct failure f = results__describe(is_spoiled ? *spoiled : context__error(ctx), ctx->result);
+    bool is_rejected = is_spoiled || (ctx->undone && errands__has_worked(ctx->result));
     if (is_rejected)
         f.error_class = troupe_bytes_of("Rejected result");
     if (is_rejected || ctx->m == NULL) /* a reminder or hook has no caller to refuse */
@@ -55,8 +47,7 @@ static struct failure describe_callback(const struct troupe_ctx *ctx, int outcom
     return f;
 }
 
-static void add_failure(const struct troupe_ctx *ctx, const struct provenance *from,
-                        struct failure f)
+void results__add(const struct troupe_ctx *ctx, const struct provenance *from, struct failure f)
 {
     f.kind = ctx->kind->name;
     f.id = troupe_bytes(ctx->e->id, ctx->e->id_len);
@@ -70,7 +61,7 @@ static void add_failure(const struct troupe_ctx *ctx, const struct provenance *f
 void results__note_any(struct troupe_ctx *ctx, int outcome)
 {
     struct kinds *kinds = ctx->es->kinds;
-    if (outcome == ERRAND_ASKED)
+    if (outcome == OUTCOME_NEEDS_WORKER)
         return;
     struct failure f = describe_callback(ctx, outcome);
     if (ctx->m != NULL && method_is_built_in(ctx->m->method) &&
@@ -82,23 +73,7 @@ void results__note_any(struct troupe_ctx *ctx, int outcome)
     if (ctx->m == NULL || ctx->m->type != MESSAGE_REQUEST)
         tally_run(kinds, ctx->kind, from.method, f.status);
     if (f.status != TROUPE_OK)
-        add_failure(ctx, &from, f);
-}
-
-void results__note_caught(struct troupe_ctx *ctx, const struct errand_result *r)
-{
-    if (r->error_class.len + r->error_frame.len + r->error_stack.len + r->error_message.len == 0 ||
-        (r->what != ERRAND_WORKED && !r->denied))
-        return;
-    struct provenance from = provenance__of(ctx);
-    if (r->span.len > 0)
-        from.trace = r->span;
-    add_failure(ctx, &from,
-                (struct failure){.error_class = r->error_class,
-                                 .frame = r->error_frame,
-                                 .status = TROUPE_INTERNAL,
-                                 .text = r->error_message,
-                                 .stack = r->error_stack});
+        results__add(ctx, &from, f);
 }
 
 void results__note_crash(struct entities *es, const struct entity *e, const char *step,

@@ -36,8 +36,8 @@ static inline void results__note_info(struct troupe_ctx *ctx, enum troupe_info_t
             tally_run(ctx->es->kinds, k, provenance__of(ctx).method, TROUPE_OK);
 }
 
-/* Notes the exception, if any, that a worker reports beside a successful or denied result. */
-void results__note_caught(struct troupe_ctx *ctx, const struct errand_result *r);
+/* Adds a failure of the running callback to the node's list. */
+void results__add(const struct troupe_ctx *ctx, const struct provenance *from, struct failure f);
 
 /* Notes an entity that has failed outside a handler. `step` takes the place of the method. */
 void results__note_crash(struct entities *es, const struct entity *e, const char *step,

@@ -19,9 +19,6 @@
 #include <stdlib.h>
 
 #include "node/entities/entities_impl.h"
-#include "node/ops/entity/hot.h"
-#include "node/plans/entity/backlog.h"
-#include "node/transactions/entity/locks_impl.h"
 
 enum {
     CALLBACK_SLOW_US = 1000,

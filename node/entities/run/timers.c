@@ -3,9 +3,6 @@
 #include <stdlib.h>
 
 #include "node/entities/run/provenance.h"
-#include "node/maps/keeper.h"
-#include "node/plans/entity/backlog.h"
-#include "node/plans/entity/planning.h"
 
 static void free_outcall(struct entities *es, struct outcall *call)
 {
@@ -148,11 +145,7 @@ uint64_t timers__idle_ns(const struct entities *es, const struct entity *e)
         ms = BLANK_IDLE_MS; /* somebody asked for what does not exist */
     if (e->used_ns == 0)
         return 0; /* nobody has */
-    if (!keeper__is_provisional(es, e))
-        return e->used_ns + ms * NS_PER_MS;
-    uint64_t idle_ns = e->used_ns + PROVISIONAL_IDLE_MS * NS_PER_MS;
-    uint64_t last_ns = e->dirty_ns + PROVISIONAL_MS_MAX * NS_PER_MS;
-    return idle_ns < last_ns ? idle_ns : last_ns;
+    return keeper__is_provisional(es, e) ? keeper__idle_ns(e) : e->used_ns + ms * NS_PER_MS;
 }
 
 /* Returns whether the entity waits for something that exists only in memory. */
@@ -169,7 +162,7 @@ bool timers__have_due(const struct entities *es, const struct entity *e)
     const struct entity_extra *x = e->extra;
     uint64_t now_ns = es->fx->now.mono_ns;
     return (x != NULL && x->timers_n > 0 && x->timers[timers__earliest(x)].due_ns <= now_ns) ||
-           (entity__plans(e) != NULL && planning__next_ns(es, e) <= now_ns);
+           (x != NULL && planning__next_ns(es, e) <= now_ns);
 }
 
 bool timers__has_business(const struct entities *es, const struct entity *e)
@@ -185,7 +178,7 @@ bool timers__must_stay(const struct entities *es, const struct entity *e)
 void timers__rearm(struct entities *es, struct entity *e)
 {
     uint64_t next = next_ns(e);
-    uint64_t planned = entity__plans(e) == NULL ? UINT64_MAX : planning__next_ns(es, e);
+    uint64_t planned = e->extra == NULL ? UINT64_MAX : planning__next_ns(es, e);
     if (!timers__has_business(es, e) || keeper__is_provisional(es, e)) {
         uint64_t idle = timers__idle_ns(es, e);
         next = idle < next ? idle : next;

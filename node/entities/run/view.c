@@ -5,7 +5,6 @@
 
 #include "common/base/utf8.h"
 #include "node/entities/entities_impl.h"
-#include "node/tasks/ended.h"
 
 struct troupe_bytes publish__own_topic(const struct entities *es, const struct entity *e,
                                        char name[NAME_ID_BYTES_MAX])
@@ -206,10 +205,27 @@ void publish__forget(struct entities *es, struct entity *e, bool view_is_right)
 {
     if (e->extra == NULL)
         return;
-    ended__forget(es, e);
     while (e->extra->subscriptions != NULL)
         publish__unsubscribe(es, e, &e->extra->subscriptions);
     if (e->extra->view != NULL && !view_is_right)
         post_changed(es, e);
     drop_view(es, e);
+}
+
+void publish__notify(struct entities *es, uint8_t kind, struct troupe_bytes id,
+                     enum topic_method method)
+{
+    struct troupe_bytes of = es->kinds->all[kind].name, none = {NULL, 0};
+    char name[NAME_ID_BYTES_MAX];
+    if (of.len + 1 + id.len > sizeof name) /* too long for a topic */
+        return;
+    memcpy(name, of.data, of.len);
+    name[of.len] = ':';
+    if (id.len > 0)
+        memcpy(name + of.len + 1, id.data, id.len);
+    struct troupe_bytes topic = troupe_bytes(name, of.len + 1 + id.len);
+    struct letter *l = letter_new(es->calls, MESSAGE_CAST, KIND_TOPIC, (uint8_t)method,
+                                  name_hash(of, id), topic, none, none);
+    if (l != NULL)
+        calls_post(es->calls, &l->m);
 }

@@ -3,9 +3,6 @@
 #include <stdlib.h>
 
 #include "node/entities/deferred/deferred.h"
-#include "node/maps/keeper.h"
-#include "node/plans/entity/backlog.h"
-#include "node/plans/entity/planning.h"
 
 #define TIMED_OUT "timed out waiting for the reply"
 
@@ -61,7 +58,7 @@ void entity__wake(struct entities *es, struct entity *e)
         backlog__review(es, e);
     if (e->owes && e->extra->deferred_tidy_ns <= es->fx->now.mono_ns)
         deferred__tidy(es, e);
-    if (entity__plans(e) != NULL && planning__wake(es, e))
+    if (e->extra != NULL && planning__wake(es, e))
         return; /* likewise */
     if (e->extra != NULL && e->extra->timers_n > 0) {
         fire_timers(es, e); /* may end the entity: it is not touched afterwards */

@@ -2,9 +2,6 @@
  * without an answer, and node/topics repeats it. */
 #include "node/entities/run/watchers.h"
 
-#include "node/access/entity/guard.h"
-#include "node/workers/entity/announced.h"
-
 static void notify(struct entities *es, uint8_t kind, struct troupe_bytes id,
                    enum watchers_notice notice, uint64_t serial)
 {

@@ -133,3 +133,20 @@ int indexing__record(struct troupe_ctx *ctx, int what)
     return !e->absent && (what == TROUPE_UNCHANGED || what == TROUPE_TRANSIENT) ? TROUPE_DIRTY
                                                                                 : what;
 }
+
+bool indexing__take_offer(struct troupe_ctx *ctx, struct index_update *update)
+{
+    if (update == NULL) {
+        ctx->crash[0] = '\0';
+        context__fail(ctx, TROUPE_RESOURCE_EXHAUSTED, "the node is out of memory: retry later");
+        return false;
+    }
+    ctx->index_update = update;
+    return true;
+}
+
+/* A failover may bring back the rows of an entity without a set. */
+bool indexing__must_write(const struct entity *e)
+{
+    return entity__index(e) == NULL || indexing__is_unsaved(e);
+}

@@ -47,13 +47,6 @@ static inline bool indexing__is_unsaved(const struct entity *e)
     return entity__index(e) != NULL && entity__index(e)->since > e->saved;
 }
 
-/* Returns store_row.index_changed. A failover may bring back the rows of an entity without a set.
- */
-static inline bool indexing__must_write(const struct kind *k, const struct entity *e)
-{
-    return k->is_indexed && (entity__index(e) == NULL || indexing__is_unsaved(e));
-}
-
 /* ---- compose.c ---- */
 
 /* Returns a set with one part for each of the kind's registered indexes, or NULL data if out of
@@ -80,15 +73,11 @@ struct index_update *indexing__prepare_json(struct troupe_ctx *ctx, struct troup
                                             enum old_rows old);
 /* Returns whether a callback with this outcome has changed the state, or may create the entity. */
 bool indexing__is_needed(const struct troupe_ctx *ctx, int outcome);
-/* Prepares the set if the callback needs one and has none. Returns the outcome to use. */
-int indexing__complete(struct troupe_ctx *ctx, int outcome);
-/* Installs the prepared set. Returns the outcome to record, since a new set needs a new version. */
-int indexing__record(struct troupe_ctx *ctx, int what);
+/* Takes the prepared index set of the offered state. Returns false if the offer is refused. */
+bool indexing__take_offer(struct troupe_ctx *ctx, struct index_update *update);
 
 /* ---- unsaved.c ---- */
 
-/* Returns whether the entity has unsaved rows of another revision than the registered one. */
-bool unsaved__has_stale_rows(const struct kind *k, const struct entity *e);
 /* Returns whether the node must save more before it reports to a rule's barrier. Reads all
  * loaded entities. */
 bool unsaved__delays_rule(const struct entities *es);
@@ -102,8 +91,6 @@ static inline bool indexing__has_callbacks(const struct kind *k)
 
 /* Works like indexing__prepare, with the rows that the kind's callbacks give. */
 struct index_update *indexing__compute(struct troupe_ctx *ctx, enum old_rows old);
-/* Updates the set after `start`, which may change the state. The next save stores both. */
-void indexing__started(struct troupe_ctx *ctx);
 
 /* ---- visit.c: the built-in method $index ---- */
 
@@ -114,8 +101,6 @@ bool visit__is_current(const struct kind *k, const struct entity *e);
 /* Returns whether the set lacks a part or has a placeholder, and this node's code can replace it.
  * Sets *has_failed if an index has failed for the entity. */
 bool visit__can_repair(const struct kind *k, const struct entity *e, bool *has_failed);
-/* Returns whether a visit is the first message that waits. */
-bool visit__is_next(const struct entity *e);
 /* Computes the set, and replies when it is saved. The reply is empty, or says what has failed. */
 void visit__run(struct troupe_ctx *ctx);
 

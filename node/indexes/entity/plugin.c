@@ -81,3 +81,8 @@ void indexing__started(struct troupe_ctx *ctx)
     indexing__restore(e, update->set);
     indexing__distrust(e);
 }
+
+bool indexing__compute_offer(struct troupe_ctx *ctx)
+{
+    return indexing__take_offer(ctx, indexing__compute(ctx, OLD_ROWS_WRONG));
+}

@@ -86,7 +86,7 @@ static int compute(struct troupe_ctx *ctx, const struct worker_entity *a,
     else if (!needs_rows(ctx->kind, indexing__set(ctx->e)))
         update = indexing__prepare_json(ctx, troupe_bytes(NULL, 0), OLD_ROWS_KEPT);
     else if (result == NULL || a->revision != ctx->kind->revision)
-        return ERRAND_ASKED;
+        return OUTCOME_NEEDS_WORKER;
     else if (result->what != ERRAND_WORKED || result->index_rows.len == 0)
         update = prepare_failure(ctx, result);
     else

@@ -42,7 +42,7 @@ static void put_undeclared(struct json_text *t, const struct troupe_kind *def,
 {
     for (const struct list *l = cs->all.next; l != &cs->all; l = l->next) {
         const struct collection *c = collection_at(l);
-        if (!c->hidden && api__collection(def, troupe_bytes_of(c->name)) == NULL)
+        if (!c->hidden && format_collection(def, troupe_bytes_of(c->name)) == NULL)
             put_collection(t, c);
     }
 }
@@ -146,7 +146,7 @@ static bool read_bound(struct troupe_ctx *ctx, struct troupe_bytes json, bool is
 static void read_page(struct troupe_ctx *ctx, const struct request *r)
 {
     const struct collection *c = collections_find(entity__collections(ctx->e), r->name, false);
-    const struct troupe_collection *declared = api__collection(kind_declared(ctx->kind), r->name);
+    const struct troupe_collection *declared = format_collection(kind_declared(ctx->kind), r->name);
     if (c == NULL && declared == NULL) {
         context__fail(ctx, TROUPE_NOT_FOUND,
                       "%s has no collection '%.*s'; `troupe get --collections` lists them",

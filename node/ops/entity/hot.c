@@ -12,7 +12,7 @@ static const double KEPT = 0.8; /* of all sums, from second to second */
 
 void hot__close(struct entities *es)
 {
-    struct hot *hot = es->hot;
+    struct hot *hot = es->admin->hot;
     if (hot == NULL)
         return;
     topk_close(&hot->top);
@@ -20,7 +20,8 @@ void hot__close(struct entities *es)
         free(hot->methods[i]);
     free(hot->methods);
     free(hot);
-    es->hot = NULL;
+    es->admin->hot = NULL;
+    entities__set_hook(es, HOOK_PROFILE, false);
 }
 
 static bool init(struct entities *es, struct hot *hot)
@@ -41,16 +42,17 @@ struct hot *entities_watch_costs(struct entities *es)
     uint64_t now_ns = es->fx->now.mono_ns;
     if (es->self->config.clock_ns == NULL)
         return NULL;
-    if (es->hot == NULL) {
-        es->hot = calloc(1, sizeof *es->hot);
-        if (es->hot == NULL || !init(es, es->hot)) {
+    if (es->admin->hot == NULL) {
+        es->admin->hot = calloc(1, sizeof *es->admin->hot);
+        if (es->admin->hot == NULL || !init(es, es->admin->hot)) {
             hot__close(es);
             return NULL;
         }
-        es->hot->begun_ns = es->hot->faded_ns = now_ns;
+        es->admin->hot->begun_ns = es->admin->hot->faded_ns = now_ns;
+        entities__set_hook(es, HOOK_PROFILE, true);
     }
-    es->hot->until_ns = now_ns + HOT_WATCHED_MS * NS_PER_MS;
-    return es->hot;
+    es->admin->hot->until_ns = now_ns + HOT_WATCHED_MS * NS_PER_MS;
+    return es->admin->hot;
 }
 
 double hot_seconds(const struct hot *hot, uint64_t now_ns)
@@ -70,7 +72,7 @@ static void add(struct hot_cost *sum, double ns, double bytes)
 void hot__note(struct entities *es, const struct entity *e, uint8_t method, size_t bytes,
                uint64_t begun_ns)
 {
-    struct hot *hot = es->hot;
+    struct hot *hot = es->admin->hot;
     uint64_t now_ns = turn_clock_ns(&es->fx->turn);
     double ns = now_ns > begun_ns ? (double)(now_ns - begun_ns) : 0;
     bool fresh;
@@ -106,7 +108,7 @@ static void fade(struct entities *es, struct hot *hot)
 
 void hot__tick(struct entities *es)
 {
-    struct hot *hot = es->hot;
+    struct hot *hot = es->admin->hot;
     uint64_t now_ns = es->fx->now.mono_ns;
     if (now_ns >= hot->until_ns) {
         hot__close(es);

@@ -9,6 +9,7 @@
 
 #include "common/base/topk.h"
 #include "node/entities/entities.h"
+#include "node/ops/entity/admin.h"
 
 enum {
     HOT_ENTITIES_MAX = 512,
@@ -33,18 +34,12 @@ struct hot {
     double seconds; /* time that the sums cover, as of faded_ns */
 };
 
-/* Starts profiling, or extends it by HOT_WATCHED_MS. Returns NULL if out of memory or if the driver
- * has no clock_ns. */
-struct hot *entities_watch_costs(struct entities *es);
 /* Returns how many seconds the decayed sums cover at now_ns. */
 double hot_seconds(const struct hot *hot, uint64_t now_ns);
 
 /* ---- for the rest of node/entities ---- */
 
-/* Adds the cost of a finished handler. begun_ns is its start by turn_clock_ns. */
-void hot__note(struct entities *es, const struct entity *e, uint8_t method, size_t bytes,
-               uint64_t begun_ns);
-/* Decays the sums, and ends profiling at until_ns. Call at each collect while es->hot is set. */
+/* Decays the sums, and ends profiling at until_ns. Call at each collect while the profile is on. */
 void hot__tick(struct entities *es);
 void hot__close(struct entities *es);
 

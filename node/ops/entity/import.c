@@ -282,7 +282,7 @@ static int upload(struct import *im)
         has_state && im->offer.judged.len > 0 ? errands__judge(im->ctx, &im->offer) : OFFER_TAKEN;
     if (end == OFFER_TAKEN)
         import_entries__upload(im->ctx, &im->entries);
-    return end == OFFER_ASKED ? ERRAND_ASKED : TROUPE_UNCHANGED;
+    return end == OFFER_ASKED ? OUTCOME_NEEDS_WORKER : TROUPE_UNCHANGED;
 }
 
 /* Records a deletion, and returns the outcome. */
@@ -322,7 +322,7 @@ static int run(struct import *im)
         return TROUPE_UNCHANGED;
     enum offer_end end = r->judge_only ? only_judge(im) : ctx->e->absent ? create(im) : meet(im);
     if (end != OFFER_TAKEN)
-        return end == OFFER_ASKED     ? ERRAND_ASKED
+        return end == OFFER_ASKED     ? OUTCOME_NEEDS_WORKER
                : end == OFFER_CRASHED ? TROUPE_CRASH
                                       : TROUPE_UNCHANGED;
     if (im->compares)

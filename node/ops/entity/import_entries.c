@@ -78,7 +78,7 @@ static bool check_collection(struct troupe_ctx *ctx, const Troupe__Rpc__ImportEn
         return refuse(ctx, TROUPE_INVALID_ARGUMENT,
                       "a collection's name must have 1 to 63 bytes of UTF-8");
     const struct troupe_collection *declared =
-        api__collection(kind_declared(ctx->kind), troupe_bytes_of(c->name));
+        format_collection(kind_declared(ctx->kind), troupe_bytes_of(c->name));
     if (declared == NULL && !c->may_be_undeclared)
         why = "is not declared by the kind; see `troupe methods`";
     else if (declared != NULL && declared->is_log != (c->next != 0))
@@ -132,7 +132,7 @@ bool import_entries__check(struct troupe_ctx *ctx, struct imported_entries *in)
             return false;
         bool is_judged =
             ctx->kind->worker != NULL &&
-            api__collection(kind_declared(ctx->kind), troupe_bytes_of(c->name)) != NULL;
+            format_collection(kind_declared(ctx->kind), troupe_bytes_of(c->name)) != NULL;
         for (size_t k = 0; k < c->n_entries; k++) {
             bool is_exported = c->entries[k]->version_1 != 0;
             if (!is_exported)

@@ -9,6 +9,7 @@
 #include "node/kinds/failures.h"
 #include "node/kinds/policy_record.h"
 #include "node/transactions/entity/locks.h"
+#include "node/transactions/entity/locks_impl.h"
 #include "proto/unpack.h"
 
 enum {
@@ -173,7 +174,7 @@ static bool may_remove(const struct entities *es, const struct purge *p, uint64_
 bool purge__holds(const struct entities *es, const struct entity *e)
 {
     for (int i = 0; i < PURGES_MAX; i++) {
-        if (may_remove(es, &es->purges[i], e->hash, e->kind, troupe_bytes(e->id, e->id_len)))
+        if (may_remove(es, &es->admin->purges[i], e->hash, e->kind, troupe_bytes(e->id, e->id_len)))
             return true;
     }
     return false;
@@ -192,7 +193,7 @@ static void release(struct entities *es, struct purge *p)
 void purge__tick(struct entities *es)
 {
     for (int i = 0; i < PURGES_MAX; i++) {
-        struct purge *p = &es->purges[i];
+        struct purge *p = &es->admin->purges[i];
         if (p->wake_ns == 0 || es->fx->now.mono_ns < p->wake_ns)
             continue;
         if (p->doubt_until_ns != 0)
@@ -206,16 +207,16 @@ uint64_t purge__next_ns(const struct entities *es)
 {
     uint64_t next = UINT64_MAX;
     for (int i = 0; i < PURGES_MAX; i++) {
-        uint64_t until = es->purges[i].wake_ns;
+        uint64_t until = es->admin->purges[i].wake_ns;
         next = until != 0 && until < next ? until : next;
     }
     return next;
 }
 
-uint32_t entities_purge_left_ms(const struct entities *es, const struct message *m)
+uint32_t purge_left_ms(const struct entities *es, const struct message *m)
 {
     for (int i = 0; i < PURGES_MAX; i++) {
-        const struct purge *p = &es->purges[i];
+        const struct purge *p = &es->admin->purges[i];
         if (p->doubt_until_ns > es->fx->now.mono_ns &&
             may_remove(es, p, m->hash, m->kind, message_id(m)))
             return (uint32_t)((p->doubt_until_ns - es->fx->now.mono_ns) / NS_PER_MS) + 1;
@@ -265,8 +266,8 @@ static void done(void *owner, struct store_slot *slot)
 static struct purge *free_purge(struct entities *es)
 {
     for (int i = 0; i < PURGES_MAX; i++) {
-        if (!es->purges[i].slot.out && es->purges[i].wake_ns == 0)
-            return &es->purges[i];
+        if (!es->admin->purges[i].slot.out && es->admin->purges[i].wake_ns == 0)
+            return &es->admin->purges[i];
     }
     return NULL;
 }
@@ -308,7 +309,7 @@ static bool must_wait(struct entities *es, struct message *m, struct entity *e)
         (e == NULL || entity__pending(e, PENDING_FOR_PURGE) == 0))
         return false;
     if (e != NULL && e->in_transaction)
-        e->extra->lock->delays_purge = true;
+        locks__note_purge(e);
     calls_park(es->calls, m);
     calls_retry_at(es->calls, es->fx->now.mono_ns + LOOK_AGAIN_MS * NS_PER_MS);
     return true;
@@ -326,7 +327,7 @@ static void ask(struct entities *es, struct purge *p, const struct message *m, u
         .generation = es->self->generation,
         .epoch = es->ownership->entries[m->pid].epoch,
         .version = version,
-        .mark_secret = purge__mark_secret(es),
+        .mark_secret = load__mark_secret(es),
         .key = {.pid = m->pid, .kind = es->kinds->all[m->kind].name, .id = {p->id, id.len}}};
     slot_submit(es->fx, &p->slot, STORE_PURGE);
 }
@@ -356,28 +357,28 @@ void purge__run(struct entities *es, struct message *m)
 
 int purge__init(struct entities *es)
 {
-    es->purges = calloc(PURGES_MAX, sizeof *es->purges);
-    for (int i = 0; es->purges != NULL && i < PURGES_MAX; i++)
-        slot_init(&es->purges[i].slot, done, es);
-    return es->purges == NULL ? TROUPE_ENOMEM : 0;
+    es->admin->purges = calloc(PURGES_MAX, sizeof *es->admin->purges);
+    for (int i = 0; es->admin->purges != NULL && i < PURGES_MAX; i++)
+        slot_init(&es->admin->purges[i].slot, done, es);
+    return es->admin->purges == NULL ? TROUPE_ENOMEM : 0;
 }
 
 /* Entities that were dropped meanwhile are in no table: nobody else knows them. */
 void purge__close(struct entities *es)
 {
-    for (int i = 0; es->purges != NULL && i < PURGES_MAX; i++) {
-        struct purge *p = &es->purges[i];
+    for (int i = 0; es->admin->purges != NULL && i < PURGES_MAX; i++) {
+        struct purge *p = &es->admin->purges[i];
         if (p->e != NULL && p->e->phase == ENTITY_DROPPED)
             entity__free(es, p->e);
         arena_close(&p->slot.arena);
     }
-    free(es->purges);
+    free(es->admin->purges);
 }
 
 bool purge__is_out(const struct entities *es)
 {
     for (int i = 0; i < PURGES_MAX; i++) {
-        if (es->purges[i].slot.out || es->purges[i].m != NULL)
+        if (es->admin->purges[i].slot.out || es->admin->purges[i].m != NULL)
             return true;
     }
     return false;
@@ -428,9 +429,4 @@ bool purge__refuses(struct entities *es, const struct entity *e, struct message 
         return false;
     refuse(es, e, m);
     return true;
-}
-
-uint64_t purge__mark_secret(const struct entities *es)
-{
-    return name_text_hash(troupe_bytes_of(es->self->cluster_uid));
 }

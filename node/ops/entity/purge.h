@@ -23,27 +23,17 @@
 #define TROUPE_NODE_OPS_ENTITY_PURGE_H
 
 #include "node/entities/entities_impl.h"
+#include "node/ops/entity/admin.h"
 
 /* Returns 0 or TROUPE_ENOMEM. Call purge__close even after a failure. */
 int purge__init(struct entities *es);
 void purge__close(struct entities *es);
-/* Runs a $purge call. This node must own the partition. */
-void purge__run(struct entities *es, struct message *m);
 bool purge__is_out(const struct entities *es);
-/* Returns whether a purge of the entity is in flight or in doubt; the entity must not be loaded
- * then. When the doubt ends (purge__next_ns), purge__tick loads the entity if calls wait. */
-bool purge__holds(const struct entities *es, const struct entity *e);
-/* Sets e->purged for an entity that is about to start from `row` (NULL: no row). If set, refuses
- * the other entities' messages in the mailbox. Returns true if no reason to start remained and the
- * entity was freed. */
-bool purge__keeps_away(struct entities *es, struct entity *e, const struct store_row *row,
-                       bool marked);
-/* Refuses another entity's message that would recreate the active entity `e`, or take it from its
- * tables. Call only if e->purged is set. Returns whether the message was refused. */
-bool purge__refuses(struct entities *es, const struct entity *e, struct message *m);
-/* Returns the secret for store_mark_hash, by which the store finds purge marks. */
-uint64_t purge__mark_secret(const struct entities *es);
 void purge__tick(struct entities *es);
 uint64_t purge__next_ns(const struct entities *es);
+
+/* Returns how much longer a purge of unknown outcome may still delete the message's entity, or 0 if
+ * there is no such purge. */
+uint32_t purge_left_ms(const struct entities *es, const struct message *m);
 
 #endif

@@ -6,14 +6,8 @@
 #include "node/entities/deferred/deferred.h"
 #include "node/entities/format/format.h"
 #include "node/entities/rollback/savepoint.h"
-#include "node/indexes/entity/indexing.h"
 #include "node/ops/entity/import_entries.h"
 #include "node/plans/entity/planning.h"
-
-uint8_t replace__bars(const struct offer *o)
-{
-    return BAR_SEND | BAR_CAST | (o->news == TROUPE_INFO_TAKEN ? BAR_PUBLISH : BAR_REMIND);
-}
 
 bool replace__look_before(struct troupe_ctx *ctx, struct offer *o)
 {
@@ -62,17 +56,6 @@ static void end_waiting(struct troupe_ctx *ctx, size_t outcalls_n)
 }
 
 /* ---- the offer ---- */
-
-bool replace__take_rows(struct troupe_ctx *ctx, struct index_update *update)
-{
-    if (update == NULL) {
-        ctx->crash[0] = '\0';
-        context__fail(ctx, TROUPE_RESOURCE_EXHAUSTED, "the node is out of memory: retry later");
-        return false;
-    }
-    ctx->index_update = update;
-    return true;
-}
 
 static void settle(struct troupe_ctx *ctx, const struct offer *o)
 {

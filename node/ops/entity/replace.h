@@ -9,7 +9,7 @@
 #ifndef TROUPE_NODE_OPS_ENTITY_REPLACE_H
 #define TROUPE_NODE_OPS_ENTITY_REPLACE_H
 
-#include "node/entities/entities_impl.h"
+#include "node/entities/format/offer.h"
 
 /* ---- maps/in_reread.c ---- */
 
@@ -47,31 +47,6 @@ bool replace__go_on(struct entities *es, struct entity *e);
 
 /* ---- replace.c ---- */
 
-struct imported_entries;
-
-struct offer {
-    struct troupe_bytes given;  /* the offered state, in saved form */
-    uint32_t version;           /* state version of `given` */
-    bool gone;                  /* no state is offered: the entity starts as new */
-    bool first;                 /* the application changed no rows: skip the reread callback */
-    enum troupe_info_type news; /* TROUPE_INFO_TAKEN or TROUPE_INFO_REREAD */
-    struct troupe_bytes before; /* the entity's own state, for the kind to compare; may be empty */
-    bool keeps;                 /* adopt the state if the kind accepts it; false: dry run */
-    bool wants_read;            /* set `read` even with `keeps` */
-    /* Replaces all collections before the kind runs. NULL: they stay. */
-    const struct imported_entries *entries;
-    const char *bounds; /* with `entries`: the bounds of their logs, as an errand has them */
-    /* For a worker: the request of its `judge`, with the entries to validate. May be empty. */
-    struct troupe_bytes judged;
-    bool only_judges; /* for errands__judge: the kind's hooks do not run */
-
-    /* Output without `keeps`: import_entries__digest after the kind has run. */
-    uint64_t digest;
-    /* Output: the state in saved form before `info` runs (see `wants_read`) and after. Valid
-     * until the context is closed. */
-    struct troupe_bytes read, told;
-};
-
 enum offer_end {
     OFFER_TAKEN,
     OFFER_REFUSED, /* ctx->status and ctx->text say why */
@@ -85,10 +60,6 @@ enum offer_end replace__offer(struct troupe_ctx *ctx, struct offer *o);
 /* Serializes the entity's own state into o->before, unless the entity is absent. Returns false if
  * the entity must crash; ctx->crash says why. */
 bool replace__look_before(struct troupe_ctx *ctx, struct offer *o);
-/* Takes the prepared index set of the offered state. Returns false if the offer is refused. */
-bool replace__take_rows(struct troupe_ctx *ctx, struct index_update *update);
-/* Returns the actions forbidden to the offer's `info` callback, as bits of enum context_bar. */
-uint8_t replace__bars(const struct offer *o);
 
 /* ---- workers/entity/offer.c ---- */
 

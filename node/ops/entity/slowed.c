@@ -10,7 +10,7 @@ static uint32_t waiting(const struct planning *g)
 
 bool entities_most_slowed(struct entities *es, struct arena *arena, struct slowed_entity *out)
 {
-    const struct list *all = &es->backlog.slowed;
+    const struct list *all = &es->planner->backlog.slowed;
     INVARIANT(!list_is_empty(all));
     const struct planning *most = LIST_ENTRY(all->next, struct planning, slowed);
     for (struct list *l = all->next; l != all; l = l->next) {

@@ -55,7 +55,8 @@ static uint64_t usual_limit(const struct entities *es)
 static uint64_t current_limit(const struct entities *es)
 {
     uint64_t max = es->self->config.memory_bytes_max, limit = usual_limit(es);
-    bool fill_node = max != 0 && es->entity_bytes > max + max / 32 && es->backlog.bytes > max / 8;
+    bool fill_node =
+        max != 0 && es->entity_bytes > max + max / 32 && es->planner->backlog.bytes > max / 8;
     return fill_node && limit > BACKLOG_SMALL_BYTES ? BACKLOG_SMALL_BYTES : limit;
 }
 
@@ -128,10 +129,10 @@ const char *backlog__admit(struct troupe_ctx *ctx, const struct backlog_addition
     const char *why = backlog__why_not(ctx, added);
     if (why != FULL && why != PARKED && why != NO_MEMORY && why != TOO_MUCH)
         return why;
-    es->backlog.refused_n++;
-    es->backlog.refused_ns = es->fx->now.mono_ns;
-    es->backlog.refused_for_memory = is_limited_by_memory(es);
-    snprintf(es->backlog.refused_name, sizeof es->backlog.refused_name, "%s",
+    es->planner->backlog.refused_n++;
+    es->planner->backlog.refused_ns = es->fx->now.mono_ns;
+    es->planner->backlog.refused_for_memory = is_limited_by_memory(es);
+    snprintf(es->planner->backlog.refused_name, sizeof es->planner->backlog.refused_name, "%s",
              entity__name(es, ctx->e));
     return why;
 }

@@ -14,6 +14,7 @@
 #define TROUPE_NODE_PLANS_ENTITY_BACKLOG_H
 
 #include "node/entities/entities_impl.h"
+#include "node/plans/entity/planner.h"
 
 enum {
     BACKLOG_CALL_BYTES_MAX = 8 << 20, /* stored bytes that one callback may add */
@@ -55,31 +56,16 @@ struct plans_room backlog__room(const struct entities *es, const struct entity *
 
 /* ---- slowing.c ---- */
 
-/* Updates the node's totals and e->slowed after a change of the entity's plans or entries. Gives
- * the entity a turn if a waiting message may run now. */
-void backlog__review(struct entities *es, struct entity *e);
 /* Returns whether the message counts as a writing call. */
 bool backlog__slows(const struct entities *es, const struct message *m);
 /* Returns how many writing calls a slowed entity may run now. */
 uint32_t backlog__allowance(const struct entities *es, const struct entity *e);
-/* Counts a writing call of a slowed entity. */
-void backlog__spend(struct entities *es, struct entity *e);
-/* Returns when a slowed entity has to look at its mailbox again; UINT64_MAX: not before a commit.
- */
-uint64_t backlog__next_ns(const struct entities *es, const struct entity *e);
 
 /* Returns whether the message may run now, if its turn has come. */
 static inline bool backlog__admits(const struct entities *es, const struct entity *e,
                                    const struct message *m)
 {
     return !e->slowed || !backlog__slows(es, m) || backlog__allowance(es, e) > 0;
-}
-
-/* Returns whether the first message of the mailbox has to wait. */
-static inline bool backlog__holds_mailbox(const struct entities *es, const struct entity *e)
-{
-    return e->slowed && !list_is_empty(&e->mailbox) &&
-           !backlog__admits(es, e, LIST_ENTRY(e->mailbox.next, struct message, link));
 }
 
 #endif

@@ -18,9 +18,9 @@ static bool turn_at(const struct entities *es, const struct plan_reminder *r, ui
 
 static void report(struct entities *es, const struct entity *e)
 {
-    es->failed_turns.n++;
-    es->failed_turns.last_ns = es->fx->now.mono_ns;
-    snprintf(es->failed_turns.last_name, sizeof es->failed_turns.last_name, "%s",
+    es->planner->failed_turns.n++;
+    es->planner->failed_turns.last_ns = es->fx->now.mono_ns;
+    snprintf(es->planner->failed_turns.last_name, sizeof es->planner->failed_turns.last_name, "%s",
              entity__name(es, e));
 }
 
@@ -82,7 +82,7 @@ void failed_turns__resume(struct entities *es, struct entity *e, struct plan_rem
     log_add(es->fx, RUNTIME_INFO, "a parked repeating reminder resumes", "entity",
             entity__name(es, e), "reminder", r->name, NULL);
     plans_reminder_changed(entity__plans(e), r);
-    es->parked_changes_n++;
+    es->planner->parked_changes_n++;
     save__changed(es, e, true);
     timers__rearm(es, e);
 }

@@ -45,8 +45,8 @@ static void note_failure(struct entities *es, const struct entity *e, const stru
 void parking__keep(struct entities *es, struct entity *e, const struct plan_send *s)
 {
     INVARIANT(s->parked);
-    es->sends_parked_n++;
-    es->parked_changes_n++;
+    es->planner->sends_parked_n++;
+    es->planner->parked_changes_n++;
     note_failure(es, e, s);
     give_up(es, e, s);
 }

@@ -122,16 +122,24 @@ int planning__conclude(struct troupe_ctx *ctx, int outcome)
 
 /* ---- durable sends that may arrive twice: see struct stray ---- */
 
-struct stray *planning__new_strays(const struct entities *es)
-{
-    return arena_calloc(es->self->arena, es->self->config.partitions, sizeof *es->strays);
-}
-
 struct stray *planning__stray(struct entities *es, uint32_t pid)
 {
-    struct stray *s = &es->strays[pid];
+    struct stray *s = &es->planner->strays[pid];
     uint64_t epoch = es->ownership->entries[pid].epoch;
     if (s->at_ms == 0 || s->epoch != epoch)
         *s = (struct stray){epoch, es->fx->now.mono_ns / NS_PER_MS};
     return s;
+}
+
+uint64_t planning__last_sequence(const struct entity *e)
+{
+    return entity__plans(e) == NULL ? 0 : entity__plans(e)->last_sequence;
+}
+
+void planning__undo(struct entity *e, uint64_t last_sequence)
+{
+    if (entity__plans(e) == NULL)
+        return;
+    plans_undo(entity__plans(e));
+    entity__plans(e)->last_sequence = last_sequence;
 }

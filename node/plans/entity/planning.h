@@ -12,6 +12,7 @@
 #define TROUPE_NODE_PLANS_ENTITY_PLANNING_H
 
 #include "node/collections/entity/system.h"
+#include "node/plans/entity/planner.h"
 #include "node/plans/entity/plans.h"
 #include "node/transactions/entity/locks.h"
 
@@ -35,9 +36,9 @@ struct planning {
 
     /* See backlog.h. */
     struct entity *e;
-    struct list slowed;     /* in entities.backlog.slowed, or in no list */
+    struct list slowed;     /* in entities.planner->backlog.slowed, or in no list */
     size_t memory, backlog; /* as counted in the node's totals */
-    uint32_t flights_n;     /* as counted in entities.sends_out_n */
+    uint32_t flights_n;     /* as counted in entities.planner->sends_out_n */
     int64_t credit;         /* writing calls that a slowed entity may run */
     uint64_t credited_ns;   /* time and completions up to these are in `credit` */
     uint64_t credited_n;
@@ -56,13 +57,6 @@ static inline struct plans *planning__on_clock(const struct entities *es, struct
     return p;
 }
 
-/* Per partition: the latest monotonic time at which a durable send may have left that no entity in
- * memory remembers. Such a send may arrive twice. */
-struct stray {
-    uint64_t epoch; /* a new epoch resets at_ms to now, since other owners may have sent */
-    uint64_t at_ms;
-};
-
 /* ---- planning.c: creating and loading plans ---- */
 
 /* Returns the entity's plans, creating them on first use. Returns NULL if out of memory. */
@@ -71,12 +65,6 @@ struct plans *planning__plans(struct entity *e);
 int planning__read(struct entities *es, struct entity *e, struct troupe_bytes bytes);
 /* Begins to use plans that are complete. Returns 0 or TROUPE_ENOMEM. */
 int planning__loaded(struct entities *es, struct entity *e);
-/* Returns whether the running callback has set a reminder or started a task. */
-bool planning__adds_reminder(const struct entity *e);
-/* Finishes a callback that changed the plans, received a durable send or deleted the entity: keeps
- * the changes, or undoes them if the handler refused the call. Returns the outcome to use (enum
- * troupe_outcome without TROUPE_STOP). */
-int planning__conclude(struct troupe_ctx *ctx, int outcome);
 
 static inline void planning__try(struct entity *e, uint64_t plan)
 {
@@ -84,8 +72,6 @@ static inline void planning__try(struct entity *e, uint64_t plan)
     e->extra->planning->tried_version = 0;
 }
 
-/* Allocates one struct stray per partition, in the node's arena. Returns NULL if out of memory. */
-struct stray *planning__new_strays(const struct entities *es);
 /* Returns the struct stray of a partition that this node owns or is receiving. */
 struct stray *planning__stray(struct entities *es, uint32_t pid);
 
@@ -94,25 +80,10 @@ struct stray *planning__stray(struct entities *es, uint32_t pid);
 /* Notes that a save of an entity with plans has this wake row. Returns whether the store may have
  * another one. */
 bool planning__begin_save(struct entity *e, const struct store_wake *wake);
-/* Makes a save due now if it would record the end of a send. Until then, a failover that the sender
- * does not notice could undo the send for its receiver alone (node/entities/README.md). */
-void planning__hurry_sends(struct entities *es, struct entity *e);
-/* Prepares for a store that may have lost commits of other entities. Repeats the sends whose end is
- * not saved, and keeps the receipts of recent sends. The next save writes the wake row. */
-void planning__failed_over(struct entities *es, struct entity *e);
-/* Makes all sends wait until the current version is saved, as earlier commits may be lost. */
-void planning__unsave(struct entity *e);
 /* Clears e->woken once no plan is due, so that an entity loaded only for its plans can stop. */
 void planning__rest(struct entities *es, struct entity *e);
 /* Returns when the entity is next needed in memory, for a plan or a task. */
 uint64_t planning__needed_ms(const struct plans *p);
-/* Returns whether an idle entity should stay in memory: sends are in flight or a plan is due soon.
- */
-bool planning__is_busy(const struct entities *es, const struct entity *e);
-/* Returns whether the entity must stay even if memory is short, because it does not just wait. */
-bool planning__is_working(const struct entities *es, const struct entity *e);
-/* Returns when to call planning__wake next, by the monotonic clock; UINT64_MAX: never. */
-uint64_t planning__next_ns(const struct entities *es, const struct entity *e);
 /* Frees the plans when the entity loses its state. If plans remain on a partition that this node
  * serves, requests a wake-up by the must_wake upcall. */
 void planning__forget(struct entities *es, struct entity *e);
@@ -124,9 +95,6 @@ extern const struct system_owner planning__owner; /* see collections/entity/syst
 
 /* ---- planning_wake.c: running due plans ---- */
 
-/* Resumes the plans of an entity that has become active. Counts a failure for the plan whose
- * callback crashed the entity. */
-void planning__started(struct entities *es, struct entity *e);
 /* Delays a reminder whose transaction was rolled back. */
 void planning__retry(struct entities *es, struct entity *e, uint64_t plan, enum reminder_retry how,
                      uint8_t restarts_n);
@@ -134,9 +102,6 @@ void planning__retry(struct entities *es, struct entity *e, uint64_t plan, enum 
 uint8_t planning__take_restarts(struct entity *e, uint64_t plan);
 /* Runs sending__settle and sending__flush after a save of the entity has committed. */
 void planning__saved(struct entities *es, struct entity *e);
-/* Sends due messages and runs one due reminder. Returns true if a reminder was due; the entity may
- * then have been freed. */
-bool planning__wake(struct entities *es, struct entity *e);
 
 /* ---- failed_turns.c ---- */
 
@@ -172,8 +137,6 @@ bool sending__gives_up(const struct entities *es, const struct entity *e,
  * Returns true if the send is abandoned and *g must be passed to the sender's `info`. */
 bool sending__answered(struct entities *es, struct entity *e, const struct letter *reply,
                        struct given_up *g);
-/* Returns whether a reply with this status ends the send, so that the send is not retried. */
-bool sending__is_final(enum troupe_status status);
 
 /* ---- parking.c ---- */
 
@@ -191,12 +154,6 @@ void plans_call__run(struct troupe_ctx *ctx);
 
 /* ---- intercept.c ---- */
 
-/* Consumes a message with `sent`, unless it is a new durable send. Returns whether it has. */
-bool planning__intercept(struct entities *es, struct entity *e, struct message *m,
-                         enum entity_input input);
-/* Takes the reply to a durable send, or the notice that a receipt can go, ahead of the messages in
- * the mailbox. Returns false if it has to wait behind them, or is another message. */
-bool planning__take_notice(struct entities *es, struct entity *e, struct message *m);
 /* Takes the notices that have waited for the end of the entity's lock. */
 void planning__unlocked(struct entities *es, struct entity *e);
 
@@ -208,8 +165,6 @@ struct send_origin receiving__origin(const struct message *m);
 bool receiving__knows(struct troupe_ctx *ctx);
 /* Returns whether receiving__knows would answer the send `m`, given the receipts in `p`. */
 bool receiving__has_answer(const struct entities *es, struct plans *p, const struct message *m);
-/* Stores the receipt of a durable send that changed the entity, if its status is final. */
-void receiving__note(struct troupe_ctx *ctx);
 /* Stores the receipt of a durable send whose outcome saves nothing, such as a refusal. The receipt
  * gets a durable version of its own, so the reply waits for its commit. */
 void receiving__note_unchanged(struct troupe_ctx *ctx, int outcome);

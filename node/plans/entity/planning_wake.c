@@ -9,6 +9,7 @@
 #include "node/plans/entity/schedule.h"
 #include "node/tasks/tasks_impl.h"
 #include "node/transactions/entity/locks_impl.h"
+#include "node/workers/entity/errand.h"
 
 enum {
     CONFLICT_PAUSE_MS = 10,        /* lets the older transaction pass */
@@ -47,7 +48,7 @@ enum entity_woken entities_wake(struct entities *es, const struct store_key *key
 
 uint32_t entities_waking(const struct entities *es)
 {
-    return es->woken_n + es->sends_out_n / 16;
+    return es->woken_n + es->planner->sends_out_n / 16;
 }
 
 /* ---- starting, and after a save ---- */
@@ -98,10 +99,10 @@ uint8_t planning__take_restarts(struct entity *e, uint64_t plan)
     return restarts_n;
 }
 
-void planning__started(struct entities *es, struct entity *e)
+static void start(struct entities *es, struct entity *e)
 {
     struct plans *p = planning__on_clock(es, entity__plans(e));
-    bool has_turn = es->uses_tasks && tasks__drop_tickets(es, e);
+    bool has_turn = es->tasks->is_used && tasks__drop_tickets(es, e);
     /* When its plans are seen to, it is idle. But loading a backlog is expensive. */
     if (e->woken && !has_turn && (p == NULL || !p->in_entries))
         entity__mark_unused(e);
@@ -173,7 +174,7 @@ static void take_turn(struct entities *es, struct entity *e, struct plan_reminde
         return;
     }
     planning__try(e, plans_reminder_key(r));
-    es->reminded_n += r->task == NULL;
+    es->planner->reminded_n += r->task == NULL;
     e->extra->planning->delivering = r->task == NULL ? NULL : r;
     es->tasks->in_schedule = plans_repeats(r);
     bool transacts = e->in_transaction; /* then a rollback returns the turn */
@@ -225,4 +226,18 @@ bool planning__wake(struct entities *es, struct entity *e)
     else if (r != NULL)
         remind(es, e, r, now_ms);
     return r != NULL;
+}
+
+void planning__resume(struct entities *es, struct entity *e)
+{
+    bool woken = e->woken;
+    start(es, e);
+    if (entity__entries(e) == NULL)
+        return;
+    const struct plans *p = entity__plans(e);
+    bool is_due = p != NULL && p->counts[PLANS_LIVE_TASKS] + p->counts[PLANS_DELIVERABLE] > 0;
+    if (woken && !e->woken && !is_due) /* no plan explains the wake time */
+        entity__distrust_wake(e);
+    if (e->stale_wake)
+        save__check(es, e);
 }

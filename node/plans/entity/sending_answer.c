@@ -200,7 +200,7 @@ static bool judged(struct entities *es, struct entity *e, struct plan_send *s,
         return false;
     case EXECUTED:
         plans_adapt_window(p, s, now_ms);
-        es->sent_n += plans_settle_executed(p, s, e->version + 1, mono_ms);
+        es->planner->sent_n += plans_settle_executed(p, s, e->version + 1, mono_ms);
         break;
     case OUTNUMBERED:
         plans_end_flight(p, s);

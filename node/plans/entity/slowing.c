@@ -5,7 +5,8 @@
 enum {
     CREDIT_MAX = 1024,    /* calls that can be saved up by completions */
     TIME_CREDIT_MAX = 10, /* calls that can be saved up by waiting */
-    FLIGHTS_COUNTED = 64, /* of one entity in es->sends_out_n, so that it cannot block all wakes */
+    FLIGHTS_COUNTED =
+        64, /* of one entity in es->planner->sends_out_n, so that it cannot block all wakes */
 };
 
 static struct planning *planning_of(const struct entity *e)
@@ -90,8 +91,8 @@ static void count(struct entities *es, struct planning *g)
     uint32_t flights_n = p == NULL ? 0 : p->flights_n;
     flights_n = flights_n < FLIGHTS_COUNTED ? flights_n : FLIGHTS_COUNTED;
     entities__account(es, g->memory, memory);
-    es->backlog.bytes = es->backlog.bytes - g->backlog + backlog;
-    es->sends_out_n = es->sends_out_n - g->flights_n + flights_n;
+    es->planner->backlog.bytes = es->planner->backlog.bytes - g->backlog + backlog;
+    es->planner->sends_out_n = es->planner->sends_out_n - g->flights_n + flights_n;
     g->memory = memory;
     g->backlog = backlog;
     g->flights_n = flights_n;
@@ -106,11 +107,11 @@ static void review_backlog(struct entities *es, struct planning *g)
         return;
     if (!is_slowed) {
         list_remove(&g->slowed);
-        es->backlog.slowed_n--;
+        es->planner->backlog.slowed_n--;
         return;
     }
-    list_push(&es->backlog.slowed, &g->slowed);
-    es->backlog.slowed_n++;
+    list_push(&es->planner->backlog.slowed, &g->slowed);
+    es->planner->backlog.slowed_n++;
     g->credit = 0;
     g->credited_ns = es->fx->now.mono_ns;
     g->credited_n = p->completed_n;
@@ -132,4 +133,10 @@ void backlog__review(struct entities *es, struct entity *e)
         return;
     if (!runqueue__wait(es, e))
         mailbox__return(es, e);
+}
+
+bool backlog__holds_mailbox(const struct entities *es, const struct entity *e)
+{
+    return e->slowed && !list_is_empty(&e->mailbox) &&
+           !backlog__admits(es, e, LIST_ENTRY(e->mailbox.next, struct message, link));
 }

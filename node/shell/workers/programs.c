@@ -7,9 +7,9 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "node/entities/entities.h"
 #include "node/shell/log/log.h"
 #include "node/shell/workers/pool_impl.h"
+#include "node/workers/entity/state.h"
 #include "troupe/error.h"
 
 enum { KIND_LIST_BYTES = 256 };

@@ -12,7 +12,7 @@ static uint64_t epoch_of(const struct entities *es, uint32_t pid)
 
 int trail__make(struct entities *es, struct entity *e, struct record *record)
 {
-    struct arena *arena = &es->record_arena;
+    struct arena *arena = &es->trailing->arena;
     struct record_log have = trail_log(&es->trailing->trail, e->trail.slot);
     struct snapshot s;
     char why[160];

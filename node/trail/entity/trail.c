@@ -24,6 +24,7 @@ int trail__init(struct entities *es)
     struct trailing *t = es->trailing = calloc(1, sizeof *t);
     if (t == NULL)
         return TROUPE_ENOMEM;
+    arena_init(&t->arena, 64 << 10, 0);
     int rc = trail_init(&t->trail, config->trail, config->trail_bytes);
     t->trail.reserve = config->trail_reserve;
     t->trail.release = config->trail_release;
@@ -36,6 +37,7 @@ void trail__close(struct entities *es)
     if (es->trailing == NULL)
         return;
     trail_close(&es->trailing->trail);
+    arena_close(&es->trailing->arena);
     free(es->trailing->changed);
     free(es->trailing);
     es->trailing = NULL;
@@ -51,15 +53,15 @@ void trail__end(struct entities *es)
     trail__close(es);
 }
 
-void trail__stats(const struct entities *es, struct trail_figures *figures)
+void trail__stats(const struct entities *es, struct runtime_stats *stats)
 {
     const struct trailing *t = es->trailing;
     if (t != NULL)
-        *figures = (struct trail_figures){.records = trail_records(&t->trail),
-                                          .bytes = trail_bytes_used(&t->trail),
-                                          .bytes_max = t->trail.bytes,
-                                          .full = t->full_n,
-                                          .missing = t->missing_n};
+        stats->trail = (struct trail_figures){.records = trail_records(&t->trail),
+                                              .bytes = trail_bytes_used(&t->trail),
+                                              .bytes_max = t->trail.bytes,
+                                              .full = t->full_n,
+                                              .missing = t->missing_n};
 }
 
 /* Has the trail bear the run's generation. False: it cannot be written. */
@@ -163,7 +165,7 @@ void trail__renew(struct entities *es, struct entity *e)
 
 /* A durable change makes no record, so one that an entity has may be older than a commit whose
  * answer has not come. These few are written at once: a booking might be refused. */
-void partition_set_aside(struct entities *es, uint32_t pid)
+void trail_renew_partition(struct entities *es, uint32_t pid)
 {
     const struct table *t = &es->partitions[pid];
     for (uint32_t i = 0; es->trailing != NULL && i < table_slots(t); i++) {

@@ -18,25 +18,12 @@
 int trail__init(struct entities *es);
 /* Detaches from the trail. Its records stay, whatever happens to the entities afterwards. */
 void trail__close(struct entities *es);
-/* Erases and closes the trail of a stopping node, unless a record or a missing entity remains. */
-void trail__end(struct entities *es);
-void trail__stats(const struct entities *es, struct trail_figures *figures);
+void trail__stats(const struct entities *es, struct runtime_stats *stats);
 
-/* Books the record for a change whose reply waits for no commit. Requires a trail. Returns false if
- * booking fails; the reply must then wait for the commit. */
-bool trail__changed(struct entities *es, struct entity *e);
-/* Books a rewrite of the record of an entity whose unsaved changes may have been acknowledged.
- * Marks the entity as missing if booking fails. */
-void trail__renew(struct entities *es, struct entity *e);
-/* Writes the booked records. Requires a trail. Runs the kinds' callbacks, but frees no entity. */
-void trail__flush(struct entities *es);
-/* Writes the entity's booked record ahead of the others. */
-void trail__write_now(struct entities *es, struct entity *e);
-/* Frees the entity's record if the store has its version, or else renews its base. Call after
- * e->saved has grown. */
-void trail__saved(struct entities *es, struct entity *e);
-/* Cancels the booking of an entity whose state is dropped, and frees its record. */
-void trail__forget(struct entities *es, struct entity *e);
+/* Updates the trail records of a partition that this node is losing to the versions in memory. If
+ * the node claims the partition again, crash recovery may write the records under the new epoch,
+ * and a stale record would overwrite a newer row. */
+void trail_renew_partition(struct entities *es, uint32_t pid);
 
 /* ---- record.c ---- */
 
@@ -57,6 +44,7 @@ struct trail_cost {
 
 struct trailing {
     struct trail trail;
+    struct arena arena;  /* holds the latest record */
     uint64_t generation; /* the generation in the trail's header; 0: no header is written yet */
     /* Entities with a booked record, at index changed_at - 1; NULL for a cancelled booking. */
     struct entity **changed;

@@ -96,7 +96,7 @@ static struct aside *find_of(const struct entities *es, const struct message *m,
  * participants have no order relative to calls. */
 static struct aside *find(const struct entities *es, const struct message *m)
 {
-    if (es->asides_n == 0 || m->type == MESSAGE_EVENT || m->type == MESSAGE_REPLY ||
+    if (es->locks->asides_n == 0 || m->type == MESSAGE_EVENT || m->type == MESSAGE_REPLY ||
         message_participant(m) != NULL)
         return NULL;
     struct aside *a = message_is_of_entity(m) ? find_of(es, m, source_for_roles(m)) : NULL;
@@ -111,7 +111,7 @@ static void destroy(struct entities *es, struct aside *a)
     *at = a->next;
     list_remove(&a->link);
     list_remove(&a->ready);
-    es->asides_n--;
+    entities__set_hook(es, HOOK_ORDER, --es->locks->asides_n > 0);
     free(a);
 }
 
@@ -135,7 +135,8 @@ static struct aside *hold(struct entities *es, const struct message *m, struct a
         es->locks->asides[bucket] = a;
         list_init(&a->link);
         list_push(&es->locks->all_asides, &a->link);
-        es->asides_n++;
+        es->locks->asides_n++;
+        entities__set_hook(es, HOOK_ORDER, true);
     }
     if (a != NULL) {
         list_remove(&a->ready);
@@ -227,7 +228,7 @@ bool locks__intercept(struct entities *es, struct entity *e, struct message *m,
         return false;
     }
     if (e->in_transaction)
-        lock_offer(es, e->extra->lock);
+        lock_offer(es, e->extra->locks->lock);
     return true;
 }
 
@@ -315,7 +316,7 @@ uint64_t asides_return(struct entities *es)
 /* The asides themselves stay until their transactions have noticed. */
 bool asides__return_partition(struct entities *es, uint32_t pid)
 {
-    if (es->asides_n == 0)
+    if (es->locks->asides_n == 0)
         return true;
     bool returned = true;
     struct list *all = &es->locks->all_asides;
@@ -336,5 +337,5 @@ void asides_close(struct entities *es)
         letters_free(&a->messages);
         destroy(es, a);
     }
-    INVARIANT(es->asides_n == 0);
+    INVARIANT(es->locks->asides_n == 0);
 }

@@ -35,7 +35,7 @@ static void count_earlier_waiters(struct entities *es, struct list *mailbox)
 
 static struct entity_lock *lock_new(struct entities *es, struct entity *e)
 {
-    struct entity_lock *lock = entity__extra(e) == NULL ? NULL : calloc(1, sizeof *lock);
+    struct entity_lock *lock = locks__of(e) == NULL ? NULL : calloc(1, sizeof *lock);
     if (lock == NULL)
         return NULL;
     list_init(&lock->batch_link);
@@ -46,9 +46,9 @@ static struct entity_lock *lock_new(struct entities *es, struct entity *e)
     lock->since_ns = lock->idle_ns = lock->counted_ns = es->fx->now.mono_ns;
     lock->losses_n = es->ownership->losses_n;
     lock->timeline_ns = es->self->timeline_ns;
-    e->extra->lock = lock;
+    e->extra->locks->lock = lock;
     entity__begin_lock(e);
-    es->locks_n++;
+    es->locks->locked_n++;
     count_earlier_waiters(es, &e->mailbox);
     return lock;
 }
@@ -61,7 +61,7 @@ void lock__count_waits(struct entities *es, struct entity_lock *lock, uint32_t w
 
 bool lock__acquire(struct entities *es, struct entity *e, struct participant *p)
 {
-    struct entity_lock *lock = e->in_transaction ? e->extra->lock : lock_new(es, e);
+    struct entity_lock *lock = e->in_transaction ? e->extra->locks->lock : lock_new(es, e);
     if (lock == NULL)
         return false;
     INVARIANT(lock->holder == NULL && (lock->batch == NULL || lock->access != LOCK_SEALED));
@@ -132,15 +132,15 @@ static unsigned detach(struct entities *es, struct entity_lock *lock)
     struct entity *e = lock->e;
     lock__count_waits(es, lock, e->mailbox_n);
     list_remove(&lock->link);
-    es->locks_n--;
-    e->extra->lock = NULL;
+    es->locks->locked_n--;
+    e->extra->locks->lock = NULL;
     lock->e = NULL;
     return entity__end_lock(e);
 }
 
 void lock__lose(struct entities *es, struct entity *e)
 {
-    struct entity_lock *lock = e->extra->lock;
+    struct entity_lock *lock = e->extra->locks->lock;
     struct participant *p = lock->holder;
     savepoint__abandon(lock);
     detach(es, lock);
@@ -260,7 +260,7 @@ void locks_stats(const struct entities *es, struct transaction_figures *figures)
     const struct list *all = &es->locks->all;
     figures->waits = es->locks->waits_n;
     figures->wait_us = es->locks->wait_ns / 1000;
-    figures->locked = es->locks_n;
+    figures->locked = es->locks->locked_n;
     for (const struct list *l = all->next; l != all; l = l->next) {
         const struct entity_lock *lock = LIST_ENTRY((uintptr_t)l, struct entity_lock, link);
         uint64_t ms = (es->fx->now.mono_ns - lock->idle_ns) / NS_PER_MS;
@@ -286,4 +286,22 @@ bool locks_describe(const struct entity *e, struct lock_description *d)
     else
         d->phase = "waiting for other participants";
     return true;
+}
+
+/* An entity with an undecided change is in no queue. One whose transaction has waited in line has
+ * no earlier change to save. */
+bool locks__hide_change(const struct entities *es, uint64_t since_ns)
+{
+    for (struct list *l = es->locks->all.next; l != &es->locks->all; l = l->next) {
+        const struct entity_lock *lock = LIST_ENTRY(l, struct entity_lock, link);
+        bool has_waited = lock->idle_ns > lock->since_ns;
+        if (lock->e->undecided && lock->e->dirty_ns <= since_ns && !has_waited)
+            return true;
+    }
+    return false;
+}
+
+void locks__note_purge(struct entity *e)
+{
+    entity__lock(e)->delays_purge = true;
 }

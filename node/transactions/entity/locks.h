@@ -32,7 +32,7 @@ enum participant_state {
 
 /* The entity that a reader has read, after the reader has given up its lock. */
 struct read_stamp {
-    uint64_t number; /* entity_extra.stamp; 0: the participant has not given up a lock */
+    uint64_t number; /* see entity__stamp; 0: the participant has not given up a lock */
     uint64_t hash, losses_n, timeline_ns;
     struct troupe_bytes id;
     uint32_t volatile_n;
@@ -75,7 +75,7 @@ struct participant {
     struct read_stamp stamp;
     uint64_t passed_ns;    /* since_ns of the lock whose batch has overtaken the reader, or 0 */
     struct letter *letter; /* while WAITING */
-    struct list queued;    /* with `letter`: in entity_extra.participants of its entity */
+    struct list queued;    /* with `letter`: in entity_locks.participants of its entity */
     struct letter_owner owner;
     struct locks *locks;
 };
@@ -149,7 +149,8 @@ struct locks {
     struct list news;  /* participants whose state has changed */
     struct list ready; /* asides that no transaction holds */
     struct aside *asides[ASIDE_BUCKETS];
-    struct list all_asides; /* oldest first: the order of the buckets depends on addresses */
+    struct list all_asides;      /* oldest first: the order of the buckets depends on addresses */
+    uint32_t locked_n, asides_n; /* entities that are locked; asides */
     uint64_t waits_n, wait_ns;
 };
 
@@ -328,5 +329,9 @@ struct lock_description {
 
 /* Returns false if the entity is not locked. */
 bool locks_describe(const struct entity *e, struct lock_description *d);
+
+/* Returns the coordinator of the transaction that has locked the entity in whose mailbox the
+ * message waits, or NULL. The text is valid until the next step. */
+const char *locks_holder(const struct message *m);
 
 #endif

@@ -7,9 +7,20 @@
 #include "node/entities/rollback/savepoint.h"
 #include "node/transactions/entity/locks.h"
 
+/* An entity's state (extra->locks), from its first transaction until it is freed. */
+struct entity_locks {
+    struct entity_lock *lock; /* set while entity.in_transaction */
+    /* Participants whose calls are in the mailbox, in its order, and some whose calls have left. */
+    struct list participants;
+    uint64_t readers_empty_ns; /* when the bucket of the readers' delays will be empty: reader.c */
+};
+
+/* Returns that state, allocating it on first use. Returns NULL if out of memory. */
+struct entity_locks *locks__of(struct entity *e);
+
 static inline struct entity_lock *entity__lock(const struct entity *e)
 {
-    return e->in_transaction ? e->extra->lock : NULL;
+    return e->in_transaction ? e->extra->locks->lock : NULL;
 }
 
 /* Returns the participant whose call this is, or NULL. */
@@ -23,17 +34,8 @@ static inline struct participant *message_participant(const struct message *m)
 
 /* ---- aside.c ---- */
 
-/* Takes a message that must not run: one behind an aside, or a call that only loads its entity.
- * Returns whether it has. */
-bool locks__intercept(struct entities *es, struct entity *e, struct message *m,
-                      enum entity_input input);
 /* Returns whether a worker may get the message now. */
 bool locks__may_send(const struct entities *es, const struct message *m);
-/* Moves the messages of the mailbox that must not overtake an aside into it. */
-void asides__take_later_calls(struct entities *es, struct entity *e);
-/* Ends the waits of a frozen partition's messages, which later ones would otherwise overtake at the
- * next owner. Returns false while a worker has a later call of one of them. */
-bool asides__return_partition(struct entities *es, uint32_t pid);
 /* Puts a restarted message in front of the aside that has later messages of its source. Returns
  * false if there is none. */
 bool aside__takes_restart(struct entities *es, struct message *m);
@@ -44,8 +46,8 @@ bool aside__takes_restart(struct entities *es, struct message *m);
 bool lock__acquire(struct entities *es, struct entity *e, struct participant *p);
 /* Queues the entity's earlier changes for a save, once it has no undecided change any more. */
 void lock__queue_save(struct entities *es, struct entity *e);
-/* Detaches the lock of an entity that loses its state. */
-void lock__lose(struct entities *es, struct entity *e);
+/* Notes that a purge waits for the locked entity, outside of its mailbox. */
+void locks__note_purge(struct entity *e);
 /* Returns whether the node serves the partition, and neither has lost it nor seen a failover of the
  * store since ownership.losses_n and self.timeline_ns had these values. */
 bool lock__is_served(const struct entities *es, uint32_t pid, uint64_t losses_n,
@@ -59,28 +61,14 @@ void lock__count_waits(struct entities *es, struct entity_lock *lock, uint32_t w
 
 /* Returns whether the message always runs as a transaction. */
 bool locks__is_transaction(const struct entities *es, const struct message *m);
-/* Returns whether only its kind's tables can have made the call a transaction: maps/out_refuse.c.
- */
-bool locks__is_for_tables(const struct entities *es, const struct message *m);
 /* Returns whether the message may well run as a transaction; a worker decides that. */
 bool locks__may_be_transaction(const struct entities *es, const struct message *m);
-/* Moves waiting messages to the front of the mailbox, behind the calls of participants. */
-void locks__put_first(struct entities *es, struct entity *e, struct list *messages);
-/* Returns whether the entity's lock waits, through a participant's `ask`, for this message. */
-bool locks__is_circle(const struct entity *e, const struct message *m);
 /* Refuses such messages that have come before the lock. */
 void locks__refuse_circles(struct entities *es, struct entity *e);
-/* Returns whether the first message of a locked entity may run on top of its batch now. */
-bool locks__admits_next(const struct entities *es, const struct entity *e);
 /* Lets a message that can join the entity's batch overtake the readers that cannot. */
 void locks__pass_readers(const struct entities *es, const struct entity_lock *lock);
-/* Notes that the message has become the first of the mailbox. */
-void locks__note_first(struct entity *e, const struct message *m);
 /* Returns whether the call of a participant that can write waits in the mailbox. */
 bool locks__has_waiting_writer(const struct entity *e);
-/* Counts a message that has entered the mailbox of a locked entity, and moves a participant's call
- * forward. */
-void locks__queued(struct entities *es, struct entity *e, struct message *m);
 
 /* ---- participant.c ---- */
 
@@ -103,9 +91,6 @@ void reader__unlocks(struct entities *es, const struct participant *p);
 
 /* ---- run.c ---- */
 
-/* Runs the context's message as a participant, or begins the transaction of $transaction if `run`
- * is NULL. Closes the context. */
-void locks__run(struct troupe_ctx *ctx, limit_run_cb run, enum entity_input input);
 /* Locks the entity if the due reminder is to run as a transaction. Returns false if out of memory.
  */
 bool locks__begin_reminder(struct entities *es, struct entity *e, uint64_t plan,
@@ -113,8 +98,6 @@ bool locks__begin_reminder(struct entities *es, struct entity *e, uint64_t plan,
 /* Runs `info` for the reminder that has locked the entity. */
 void locks__run_reminder(struct entities *es, struct entity *e, struct troupe_info *info,
                          struct info_origin origin);
-/* Makes the running participant refuse, whatever its callback returns. `why` is copied. */
-void locks__spoil_with(struct troupe_ctx *ctx, struct rpc_error error);
 static inline void locks__spoil(struct troupe_ctx *ctx, enum troupe_status status, const char *why)
 {
     locks__spoil_with(ctx, node_error(status, why));

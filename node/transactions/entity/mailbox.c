@@ -55,7 +55,7 @@ bool locks__may_be_transaction(const struct entities *es, const struct message *
 /* The asks of a participant have its transaction's identity as their chain. */
 bool locks__is_circle(const struct entity *e, const struct message *m)
 {
-    const struct participant *holder = e->in_transaction ? e->extra->lock->holder : NULL;
+    const struct participant *holder = e->in_transaction ? e->extra->locks->lock->holder : NULL;
     return holder != NULL && !holder->is_reader && m->type == MESSAGE_REQUEST &&
            m->request->rpc->chain == holder->identity;
 }
@@ -126,6 +126,11 @@ static struct participant *participant_at(const struct list *link)
     return LIST_ENTRY((uintptr_t)link, struct participant, queued);
 }
 
+static struct list *participants_of(const struct entity *e)
+{
+    return e->extra == NULL || e->extra->locks == NULL ? NULL : &e->extra->locks->participants;
+}
+
 static bool is_waiting(const struct entity *e, const struct participant *p)
 {
     return p->letter->m.mailbox_n == &e->mailbox_n;
@@ -134,7 +139,7 @@ static bool is_waiting(const struct entity *e, const struct participant *p)
 /* Returns the last call of a participant in the mailbox, or NULL. */
 static struct message *last_participant(const struct entity *e)
 {
-    struct list *all = e->extra == NULL ? NULL : &e->extra->participants;
+    struct list *all = participants_of(e);
     while (all != NULL && !list_is_empty(all)) {
         struct participant *p = participant_at(all->prev);
         if (is_waiting(e, p))
@@ -147,15 +152,15 @@ static struct message *last_participant(const struct entity *e)
 void locks__note_first(struct entity *e, const struct message *m)
 {
     struct participant *p = message_participant(m);
-    if (p == NULL || entity__extra(e) == NULL)
+    if (p == NULL || locks__of(e) == NULL)
         return;
     list_remove(&p->queued);
-    list_push(e->extra->participants.next, &p->queued);
+    list_push(e->extra->locks->participants.next, &p->queued);
 }
 
 bool locks__has_waiting_writer(const struct entity *e)
 {
-    const struct list *all = &e->extra->participants;
+    const struct list *all = &e->extra->locks->participants;
     for (const struct list *l = all->next; l != all; l = l->next) {
         if (!participant_at(l)->is_reader && is_waiting(e, participant_at(l)))
             return true;
@@ -216,11 +221,11 @@ void locks__queued(struct entities *es, struct entity *e, struct message *m)
     }
     struct participant *p = message_participant(m);
     bool has_passed_readers = e->mailbox.prev != &m->link;
-    if (p == NULL || has_passed_readers || entity__extra(e) == NULL)
+    if (p == NULL || has_passed_readers || locks__of(e) == NULL)
         return;
     list_remove(&p->queued);
     const struct message *last = last_participant(e);
-    list_push(&e->extra->participants, &p->queued);
+    list_push(&e->extra->locks->participants, &p->queued);
     if (e->phase != ENTITY_ACTIVE || e->tabled)
         return;
     bool follows =
@@ -261,7 +266,7 @@ void locks__put_first(struct entities *es, struct entity *e, struct list *messag
         first = first == NULL ? &m->link : first;
         mailbox__note_ask(e, m);
     }
-    const struct list *all = first == NULL || e->extra == NULL ? NULL : &e->extra->participants;
+    const struct list *all = first == NULL ? NULL : participants_of(e);
     for (const struct list *l = all == NULL ? NULL : all->next; l != all; l = l->next) {
         struct participant *p = participant_at(l);
         if (is_waiting(e, p) && !errands__has_sent(es, e, &p->letter->m))
@@ -294,7 +299,7 @@ void locks_restart(struct entities *es, struct message *m)
         mailbox__return(es, e);
 }
 
-const char *entities_lock_holder(const struct message *m)
+const char *locks_holder(const struct message *m)
 {
     if (m->mailbox_n == NULL)
         return NULL;

@@ -283,7 +283,7 @@ void participant_release(struct entities *es, struct participant *p)
     participant__drop_letter(es, p);
     p->stamp.number = 0;
     if (waited_for != NULL && waited_for->in_transaction)
-        lock_offer(es, waited_for->extra->lock);
+        lock_offer(es, waited_for->extra->locks->lock);
     if (p->lock != NULL && p->lock->batch == NULL) {
         lock_roll_back(es, participant_hand_over(es, p));
     } else if (p->lock != NULL) {

@@ -36,7 +36,7 @@ static bool holds_lock(const struct participant *p)
 static uint64_t hold_ns(const struct entities *es, const struct participant *p)
 {
     uint64_t ms = HOLD_COMMITS * es->commit_us / 1000;
-    if (p->lock->e->extra->readers_empty_ns > p->locked_ns + BUCKET_MS * NS_PER_MS)
+    if (p->lock->e->extra->locks->readers_empty_ns > p->locked_ns + BUCKET_MS * NS_PER_MS)
         return 0;
     if (p->is_brief && locks__has_waiting_writer(p->lock->e))
         return BRIEF_HOLD_MS * NS_PER_MS;
@@ -81,7 +81,7 @@ static void move_readers_back(const struct entities *es, struct entity *e)
         /* Later participants queue behind the last one, and must not overtake this reader. */
         if (p != NULL) {
             list_remove(&p->queued);
-            list_push(&e->extra->participants, &p->queued);
+            list_push(&e->extra->locks->participants, &p->queued);
         }
     }
     mailbox__move_back(e, &readers);
@@ -93,7 +93,7 @@ void reader__unlocks(struct entities *es, const struct participant *p)
     if (until_ns == UINT64_MAX || now_ns - p->locked_ns < DELAY_MS_MIN * NS_PER_MS)
         return;
     struct entity *e = p->lock->e;
-    uint64_t *empty_ns = &e->extra->readers_empty_ns;
+    uint64_t *empty_ns = &e->extra->locks->readers_empty_ns;
     move_readers_back(es, e);
     if (now_ns >= until_ns)
         *empty_ns =

@@ -33,7 +33,7 @@ static enum troupe_status add_tables(struct entities *es, struct entity_lock *lo
     lock->keeps_state = has_same_state(es, e, s, row) && !s->recorded.transient;
     if (lock->keeps_state && s->recorded.version <= e->saved)
         return TROUPE_OK;
-    es->tables_given_n++;
+    es->maps->given_n++;
     int rc = tables_out__say(es, &es->kinds->all[e->kind], e, arena, row);
     if (rc == 0)
         return TROUPE_OK;

@@ -243,7 +243,7 @@ bool locks__begin_reminder(struct entities *es, struct entity *e, uint64_t plan,
         .entity = {.pid = entity__pid(es, e), .kind = k->name, .id = {e->id, e->id_len}},
         .entity_name = entity__name(es, e),
         .plan = plan,
-        .method = k->worker == NULL ? troupe_bytes_of("reminder") : errands__timed_method(info),
+        .method = k->worker == NULL ? troupe_bytes_of("reminder") : info__timed_method(info),
         .due_ms = info->due_ms,
         .restarts_n = planning__take_restarts(e, plan),
         .is_outcome = info->type == TROUPE_INFO_TASK || info->method[0] != '\0',
@@ -268,9 +268,15 @@ void locks__run_reminder(struct entities *es, struct entity *e, struct troupe_in
     char outer[TRACE_BYTES];
     trace__enter(es->fx, &origin.trace, outer);
     context__open(&ctx, es, e, NULL);
-    ctx.participant = e->extra->lock->holder;
+    ctx.participant = e->extra->locks->lock->holder;
     ctx.behalf = origin.behalf;
     ctx.planned = true;
     conclude(&ctx, handler__call_info(&ctx, info));
     trace__resume(es->fx, outer);
+}
+
+const struct rpc_error *locks__why_spoiled(const struct troupe_ctx *ctx)
+{
+    const struct participant *p = ctx->participant;
+    return p != NULL && p->state == PARTICIPANT_REFUSED ? &p->error : NULL;
 }

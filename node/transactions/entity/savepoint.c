@@ -42,8 +42,7 @@ void savepoint__abandon(struct entity_lock *lock)
     struct savepoint **both[] = {&lock->top, &lock->base};
     for (size_t i = 0; i < sizeof both / sizeof both[0]; i++) {
         if (*both[i] != NULL) {
-            (*both[i])->recorded.marked = NULL;
-            (*both[i])->recorded.marked_plans = NULL;
+            recorded__abandon(&(*both[i])->recorded);
         }
         savepoint__drop(lock, both[i]);
     }

@@ -14,15 +14,6 @@
 
 #define WATCHERS_TABLE "$watchers"
 
-/* Returns whether a list can go to the entity's worker now. If not, the table is being read, and
- * the list will be requested again; or the worker does not declare `watchers_table`. */
-bool announced__are_known(struct entities *es, struct entity *e);
-/* Writes the member "table" of a worker's request, for a list of so many bytes. Requires that
- * announced__are_known has just returned true. */
-void announced__put(struct entities *es, const struct entity *e, size_t list_bytes,
-                    struct json_text *t);
-/* Frees the keys that were read, and abandons a read. */
-void announced__forget(struct entity *e);
 /* Stages the removal of the table, unless the state that an import brings refers to it. */
 void announced__follow_import(struct troupe_ctx *ctx, struct troupe_bytes state);
 

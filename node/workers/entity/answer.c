@@ -22,7 +22,7 @@ static void run_todo(struct entities *es, struct worker_entity *a)
     snprintf(why, sizeof why, "its %s failed: %.*s", worker_type_names[type],
              (int)utf8_cut(text, 120), (const char *)text.data);
     handler__info(es, a->e, &none, (struct info_origin){0}, INPUT_RESULT);
-    if (es->worker_entity != a)
+    if (es->errands->running != a)
         return;
     if (type == WORKER_VIEW) {
         struct letter *failure = a->undone ? view__failure(es, a->e, troupe_bytes_of(why)) : NULL;
@@ -64,14 +64,14 @@ static bool run_next(struct entities *es, struct worker_entity *a,
     if (a->todo != 0 && !a->skips_todo) {
         a->random = errands__number(a);
         run_todo(es, a);
-    } else if (a->info != NULL && errands__is_timed(a->info)) {
+    } else if (a->info != NULL && info__is_timed(a->info)) {
         if (i > 0)
             return false;
         a->random = errands__number(a);
         a->moved &= a->info->type != TROUPE_INFO_TIMER;
         entity__set_due(e, false);
         entity__wake(es, e);
-        if (es->worker_entity == a)
+        if (es->errands->running == a)
             errands__count_turn(a, true);
     } else {
         struct message *m =
@@ -87,8 +87,8 @@ static bool run_next(struct entities *es, struct worker_entity *a,
             errands__count_turn(a, false);
         runqueue__run(es, e, m, INPUT_RESULT);
     }
-    return es->worker_entity == a && a->result == NULL && !a->undone && e->phase == ENTITY_ACTIVE &&
-           !e->in_transaction;
+    return es->errands->running == a && a->result == NULL && !a->undone &&
+           e->phase == ENTITY_ACTIVE && !e->in_transaction;
 }
 
 bool errands__run_held(struct entities *es, struct worker_entity *a)
@@ -100,7 +100,7 @@ bool errands__run_held(struct entities *es, struct worker_entity *a)
     a->held = NULL;
     if (runs)
         run_next(es, a, held);
-    if (es->worker_entity == a)
+    if (es->errands->running == a)
         a->result = NULL;
     free(held);
     return true;
@@ -126,7 +126,7 @@ static uint32_t run_batch(struct entities *es, struct worker_entity *a,
     a->in_batch = true;
     while (applied_n < n && run_next(es, a, &results[applied_n]))
         applied_n++;
-    if (es->worker_entity != a)
+    if (es->errands->running != a)
         return 0;
     a->in_batch = false;
     /* Only a lack of memory gets past the checks. The state has this call's change already. */
@@ -156,7 +156,7 @@ static void take_results(struct entities *es, struct worker_entity *a,
         taken_n = results[i].what == ERRAND_BATCHED ? run_batch(es, a, results + i, n - i)
                                                     : run_next(es, a, &results[i]);
     }
-    if (es->worker_entity != a)
+    if (es->errands->running != a)
         return;
     if (a->taken_n > 0) /* else the results were for an offer, are held, or come again unbatched */
         errands__adapt_offer(a, a->taken_n, a->undone);
@@ -171,7 +171,7 @@ static struct detached_call *begin_results(struct entities *es, struct worker_en
 {
     struct detached_call *detached = a->detached;
     a->detached = NULL;
-    es->worker_entity = a;
+    es->errands->running = a;
     return detached;
 }
 
@@ -179,8 +179,8 @@ static struct detached_call *begin_results(struct entities *es, struct worker_en
 static void end_errand(struct entities *es, struct worker_entity *a, struct detached_call *detached)
 {
     if (detached != NULL)
-        errands__free_detached(es, es->worker_entity, detached);
-    if (es->worker_entity == a) {
+        errands__free_detached(es, es->errands->running, detached);
+    if (es->errands->running == a) {
         if (a->asks != NULL)
             errands__forget_asks(a);
         errands__forget_traces(a);
@@ -189,7 +189,7 @@ static void end_errand(struct entities *es, struct worker_entity *a, struct deta
         if (a->e->phase == ENTITY_ACTIVE)
             errands__want(es, a->e);
     }
-    es->worker_entity = NULL;
+    es->errands->running = NULL;
 }
 
 void errands__answered(void *entities, struct errand *r, struct errand_result *results, uint32_t n)
@@ -232,7 +232,7 @@ void errands__failed(void *entities, struct errand *r, enum errand_failure why)
     }
     if (entity__stops(es, a->e, INPUT_RESULT) == 0 && (!deadly || a->todo == 0))
         run_next(es, a, &result);
-    if (es->worker_entity == a && deadly && a->e->phase == ENTITY_ACTIVE)
+    if (es->errands->running == a && deadly && a->e->phase == ENTITY_ACTIVE)
         entity__quarantine(es, a->e, "a call crashed its worker twice");
     /* NOLINTNEXTLINE(clang-analyzer-core.StackAddressEscape): end_errand clears a->result */
     end_errand(es, a, detached);

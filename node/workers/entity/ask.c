@@ -15,7 +15,7 @@
 
 struct question {
     struct runtime_request request; /* first: the runtime gives it back */
-    struct list link;               /* among es->questions: first those that are still to be sent */
+    struct list link; /* among es->errands->questions: first those that are still to be sent */
     struct worker_entity *worker_entity; /* of the entity that asks; NULL: it has ended */
     uint64_t errand, number;             /* by which the worker knows both */
     uint64_t version;                    /* of the asking entity, which is to be saved before */
@@ -233,7 +233,7 @@ static void send(struct entities *es, struct question *q)
         q->worker_entity->asks_hash = name_hash(q->call.kind, q->call.id);
     }
     list_remove(&q->link);
-    list_push(&es->questions, &q->link);
+    list_push(&es->errands->questions, &q->link);
     UPCALL(es->fx->upcalls, asks, &q->request);
 }
 
@@ -245,7 +245,7 @@ static struct question *new_question(struct entities *es, uint64_t number)
         return NULL;
     arena_init(&q->arena, 0, 64 << 20);
     list_init(&q->link);
-    list_push(es->questions.next, &q->link);
+    list_push(es->errands->questions.next, &q->link);
     q->number = number;
     return q;
 }
@@ -304,10 +304,10 @@ static struct question *question_at(struct list *l)
 /* Returns the first question that is to be sent, and can be, or is over; NULL: there is none. */
 static struct question *next_question(const struct entities *es)
 {
-    struct list *l = es->questions.next;
+    struct list *l = es->errands->questions.next;
     /* The analyser does not see that what is freed has been taken out of the list. */
     /* NOLINTNEXTLINE(clang-analyzer-unix.Malloc) */
-    for (; l != &es->questions && !question_at(l)->sent; l = l->next) {
+    for (; l != &es->errands->questions && !question_at(l)->sent; l = l->next) {
         struct question *q = question_at(l);
         if (is_over(q) || may_leave(q))
             return q;
@@ -335,7 +335,7 @@ void errands__send_questions(struct entities *es)
 
 void errands__forget_questions(struct entities *es, struct worker_entity *a)
 {
-    for (struct list *l = es->questions.next, *next; a->questions_n > 0; l = next) {
+    for (struct list *l = es->errands->questions.next, *next; a->questions_n > 0; l = next) {
         struct question *q = question_at(l);
         next = l->next;
         if (q->worker_entity != a)
@@ -351,7 +351,7 @@ void errands__forget_questions(struct entities *es, struct worker_entity *a)
 
 void errands__forget_task_questions(struct entities *es, struct attempt *a)
 {
-    for (struct list *l = es->questions.next; a->questions_n > 0; l = l->next) {
+    for (struct list *l = es->errands->questions.next; a->questions_n > 0; l = l->next) {
         if (question_at(l)->attempt != a)
             continue;
         question_at(l)->attempt = NULL;
@@ -382,9 +382,9 @@ static void take_reply(struct entities *es, struct question *q)
         answer(es, q, node_error(TROUPE_INTERNAL, why));
 }
 
-struct runtime_request *entities_take_answers(struct entities *es, struct runtime_request *replies)
+struct runtime_request *errands_take_answers(struct entities *es, struct runtime_request *replies)
 {
-    if (list_is_empty(&es->questions)) /* nearly always */
+    if (list_is_empty(&es->errands->questions)) /* nearly always */
         return replies;
     struct runtime_request *others = NULL, **tail = &others;
     for (struct runtime_request *r = replies, *next; r != NULL; r = next) {
@@ -405,8 +405,11 @@ struct runtime_request *entities_take_answers(struct entities *es, struct runtim
 
 void errands__close_questions(struct entities *es)
 {
-    for (struct list *l = es->questions.next, *next; l != NULL && l != &es->questions; l = next) {
-        next = l->next; /* NULL: never begun */
+    if (es->errands == NULL)
+        return;
+    for (struct list *l = es->errands->questions.next, *next; l != &es->errands->questions;
+         l = next) {
+        next = l->next;
         free_question(es, question_at(l));
     }
 }
@@ -421,8 +424,8 @@ bool errands__is_circle(const struct entities *es, const struct entity *e, const
     if (chain == 0 || es->kinds->all[e->kind].worker == NULL || e->phase != ENTITY_ACTIVE)
         return false;
     const struct worker_entity *a = e->state;
-    for (struct list *l = es->questions.next; a->questions_n > 0 && l != &es->questions;
-         l = l->next) {
+    for (struct list *l = es->errands->questions.next;
+         a->questions_n > 0 && l != &es->errands->questions; l = l->next) {
         if (question_at(l)->worker_entity == a && question_at(l)->rpc.chain == chain)
             return true;
     }

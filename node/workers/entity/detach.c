@@ -225,7 +225,7 @@ static bool answer_finished(struct entities *es, const struct entity *e, struct 
     return true;
 }
 
-bool entities_expire_started(struct entities *es, struct message *m)
+bool errands_expire_started(struct entities *es, struct message *m)
 {
     if (m->mailbox_n == NULL || es->kinds->all[m->kind].worker == NULL ||
         method_is_built_in(m->method))

@@ -50,7 +50,7 @@ static bool read_name(struct arguments *args, const struct worker_entity *a)
     static const struct troupe_collection watchers = {.name = WATCHERS_TABLE};
     if (!json_scan_next(args->s, ']') || !json_scan_string(args->s, args->arena, &args->name))
         return false;
-    args->declared = api__collection(&a->declared->kind, args->name);
+    args->declared = format_collection(&a->declared->kind, args->name);
     if (args->declared == NULL && troupe_bytes_equal(args->name, troupe_bytes_of(watchers.name)))
         args->declared = &watchers;
     return true;

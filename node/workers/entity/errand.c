@@ -70,11 +70,11 @@ static void stop(struct troupe_ctx *ctx, void *state, enum troupe_stop_reason re
     struct worker_entity *a = state;
     (void)reason;
     if (a->info != NULL || !entity__is_clean(a->e)) /* a reminder's run may be lost */
-        ctx->es->again_until_ms[entity__pid(ctx->es, a->e)] = ctx->es->fx->now.wall_ms;
+        ctx->es->errands->again_until_ms[entity__pid(ctx->es, a->e)] = ctx->es->fx->now.wall_ms;
     if (errand_is_asked(&a->errand))
         errand_recall(ctx->es->workers, &a->errand);
-    if (ctx->es->worker_entity == a)
-        ctx->es->worker_entity = NULL;
+    if (ctx->es->errands->running == a)
+        ctx->es->errands->running = NULL;
     errands__forget_questions(ctx->es, a);
     errands__forget_asks(a);
     errands__forget_traces(a);
@@ -107,7 +107,7 @@ static enum troupe_outcome run(struct troupe_ctx *ctx, struct worker_entity *a)
     if (result->span.len > 0) /* the caller of the callback restores the trace */
         trace_begin(ctx->es->fx, result->span);
     ctx->result = result;
-    results__note_caught(ctx, result);
+    errands__note_caught(ctx, result);
     return errands__apply(ctx, a, result);
 }
 
@@ -131,7 +131,7 @@ static enum troupe_outcome call(struct troupe_ctx *ctx, void *state, size_t meth
     struct worker_entity *a = state;
     (void)method;
     if (a->result != NULL && a->result->unfit && holds_unfit(ctx, a))
-        return (enum troupe_outcome)ERRAND_ASKED;
+        return (enum troupe_outcome)OUTCOME_NEEDS_WORKER;
     if (a->result != NULL)
         return run(ctx, a);
     if (!errands__may_run(ctx->es, ctx->m))
@@ -142,7 +142,7 @@ static enum troupe_outcome call(struct troupe_ctx *ctx, void *state, size_t meth
         return context__decline(ctx, TROUPE_RESOURCE_EXHAUSTED,
                                 "request and state together exceed the worker limit of %d MiB",
                                 CALL_BYTES_MAX >> 20);
-    return (enum troupe_outcome)ERRAND_ASKED;
+    return (enum troupe_outcome)OUTCOME_NEEDS_WORKER;
 }
 
 /* Does nothing without a result: then the kind does not handle it, or it is for no worker. */
@@ -158,25 +158,3 @@ static enum troupe_outcome info(struct troupe_ctx *ctx, void *state, const struc
 
 const struct troupe_kind errand_callbacks = {
     .start = start, .call = call, .info = info, .save = save, .stop = stop, .memory = memory};
-
-int errands__init(struct entities *es)
-{
-    list_init(&es->worker_queue);
-    list_init(&es->questions);
-    es->workers->owner = (struct errand_owner){
-        .owner = es,
-        .write = errands__write,
-        .answered = errands__answered,
-        .declined = errands__declined,
-        .failed = errands__failed,
-        .says = errands__says,
-        .asks = errands__asks,
-        .reads = errands__reads,
-        .declares = errands__declares,
-        .code_changed = errands__code_changed,
-    };
-    es->again_until_ms =
-        arena_calloc(es->self->arena, es->self->config.partitions, sizeof *es->again_until_ms);
-    int rc = workers_init(es->workers);
-    return es->again_until_ms == NULL ? TROUPE_ENOMEM : rc;
-}

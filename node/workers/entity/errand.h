@@ -12,6 +12,7 @@
 
 #include "node/entities/entities_impl.h"
 #include "node/plans/entity/plans.h"
+#include "node/workers/entity/state.h"
 #include "node/workers/results.h"
 
 enum { ERRAND_RECIPIENTS_MAX = 8 };
@@ -24,7 +25,7 @@ struct errand_recipient {
 /* The node's state (e->state) for an entity whose kind runs in a worker. */
 struct worker_entity {
     struct errand errand;
-    struct list wants; /* link in es->worker_queue, which errands__flush processes */
+    struct list wants; /* link in es->errands->queue, which errands__flush processes */
     struct entities *es;
     struct entity *e;
     struct troupe_bytes state;  /* JSON, heap-allocated; len 0: no state yet */
@@ -107,18 +108,6 @@ static inline bool errands__is_in_errand(const struct worker_entity *a, const st
     return m->errand != 0 && m->errand / ERRAND_CALLS_MAX == a->asked;
 }
 
-/* The SDKs name a reminder or timer "method label". The label can be a user's data. */
-static inline struct troupe_bytes errands__timed_method(const struct troupe_info *i)
-{
-    return troupe_bytes(i->name, strcspn(i->name, " "));
-}
-
-/* Returns whether the callback is a timer or reminder, which waits outside the mailbox. */
-static inline bool errands__is_timed(const struct troupe_info *i)
-{
-    return i->type == TROUPE_INFO_TIMER || i->type == TROUPE_INFO_REMINDER;
-}
-
 /* Returns the entity's state if its kind runs in a worker, else NULL. */
 static inline struct worker_entity *errands__worker_entity(const struct entities *es,
                                                            const struct entity *e)
@@ -150,14 +139,9 @@ bool errands__may_run(const struct entities *es, const struct message *m);
 /* Refuses or holds a call for which errands__may_run is false. Returns the callback's outcome. */
 enum troupe_outcome errands__turn_away(struct troupe_ctx *ctx);
 
-/* ---- errand.c ---- */
-
-/* Initializes the workers, and registers their callbacks. Returns 0 or TROUPE_ENOMEM. */
-int errands__init(struct entities *es);
-
 /* ---- next.c ---- */
 
-/* Processes the input of each entity in es->worker_queue, and requests the errands needed. */
+/* Processes the input of each entity in es->errands->queue, and requests the errands needed. */
 void errands__flush(struct entities *es);
 /* Counts a timer or reminder that has run, or else a message, so that neither starves the other. */
 void errands__count_turn(struct worker_entity *a, bool is_timed);
@@ -174,12 +158,12 @@ void errands__forget_skipped(struct worker_entity *a, uint32_t run_n);
 /* Sets a->offer_n after an answer. refused: the node has refused the last result that it used. */
 void errands__adapt_offer(struct worker_entity *a, uint32_t used_n, bool refused);
 
-/* ---- keep.c; more functions are declared in entities/run/callback.h ---- */
+/* ---- keep.c; more functions are declared in entities/features.h ---- */
 
 void errands__forget_info(struct worker_entity *a);
-/* Recalls the entity's errand, and returns its messages to routing, because a handoff cannot wait.
- * The next owner repeats the errand. */
-void errands__give_up(struct entities *es, struct entity *e);
+/* Returns the wall-clock time that decides which plans are due. While a worker's result is being
+ * applied, this is the time at which the errand's callback was chosen. */
+uint64_t errands__now_ms(const struct entities *es, const struct entity *e);
 
 /* ---- answer.c: see struct errand_owner ---- */
 
@@ -259,6 +243,8 @@ void errands__forget_asks(struct worker_entity *a);
 bool errands__has_asked_to_write(const struct worker_entity *a);
 /* Writes the end of the running call's error text: what was rolled back, and what was not. */
 void errands__describe_rollback(const struct worker_entity *a, char text[ERRAND_ROLLBACK_BYTES]);
+/* Notes the exception, if any, that a worker reports beside a successful or denied result. */
+void errands__note_caught(struct troupe_ctx *ctx, const struct errand_result *r);
 
 /* ---- offer.c; more functions are declared in ops/entity/replace.h ---- */
 
@@ -390,9 +376,6 @@ void errands__send_questions(struct entities *es);
 /* Cancels the entity's questions. Answers that arrive later are discarded. */
 void errands__forget_questions(struct entities *es, struct worker_entity *a);
 void errands__close_questions(struct entities *es);
-/* Returns whether the message would deadlock: the entity awaits an answer in the same call
- * chain. */
-bool errands__is_circle(const struct entities *es, const struct entity *e, const struct message *m);
 
 /* ---- effects.c ---- */
 

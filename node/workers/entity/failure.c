@@ -4,6 +4,7 @@
 #include <stdlib.h>
 
 #include "common/base/utf8.h"
+#include "node/entities/run/results.h"
 #include "node/workers/entity/errand.h"
 
 enum {
@@ -106,4 +107,34 @@ void errands__describe_rollback(const struct worker_entity *a, char text[ERRAND_
     else
         snprintf(text, ERRAND_ROLLBACK_BYTES,
                  "; this entity is unchanged; its calls to %s%s are not rolled back", names, more);
+}
+
+/* ---- exceptions ---- */
+
+bool errands__has_worked(const struct errand_result *r)
+{
+    return r != NULL && r->what == ERRAND_WORKED;
+}
+
+void errands__describe_exception(const struct errand_result *r, struct failure *f)
+{
+    f->error_class = r->error_class;
+    f->frame = r->error_frame;
+    f->stack = r->error_stack;
+}
+
+void errands__note_caught(struct troupe_ctx *ctx, const struct errand_result *r)
+{
+    if (r->error_class.len + r->error_frame.len + r->error_stack.len + r->error_message.len == 0 ||
+        (r->what != ERRAND_WORKED && !r->denied))
+        return;
+    struct provenance from = provenance__of(ctx);
+    if (r->span.len > 0)
+        from.trace = r->span;
+    results__add(ctx, &from,
+                 (struct failure){.error_class = r->error_class,
+                                  .frame = r->error_frame,
+                                  .status = TROUPE_INTERNAL,
+                                  .text = r->error_message,
+                                  .stack = r->error_stack});
 }

@@ -7,7 +7,7 @@ void errands__want(struct entities *es, struct entity *e)
 {
     struct worker_entity *a = errands__worker_entity(es, e);
     if (list_is_empty(&a->wants) && !errand_is_asked(&a->errand))
-        list_push(&es->worker_queue, &a->wants);
+        list_push(&es->errands->queue, &a->wants);
 }
 
 void errands__forget_info(struct worker_entity *a)
@@ -121,7 +121,7 @@ bool errands__has_to_ask(struct entities *es, struct entity *e, const struct tro
     a->found = a->info != NULL;
     if (!a->found) /* nothing is lost: the entity looks again */
         errands__want(es, e);
-    if (errands__is_timed(i)) /* until the timer or reminder is taken out */
+    if (info__is_timed(i)) /* until the timer or reminder is taken out */
         entity__set_due(e, true);
     return true;
 }
@@ -141,7 +141,7 @@ void errands__give_up(struct entities *es, struct entity *e)
 
 uint64_t errands__now_ms(const struct entities *es, const struct entity *e)
 {
-    const struct worker_entity *a = es->worker_entity;
+    const struct worker_entity *a = es->errands->running;
     return a != NULL && a->e == e && a->result != NULL ? a->found_ms : es->fx->now.wall_ms;
 }
 
@@ -155,4 +155,25 @@ uint64_t errands__deferred_number(const struct troupe_ctx *ctx)
 {
     const struct worker_entity *a = errands__worker_entity(ctx->es, ctx->e);
     return a == NULL ? 0 : a->random;
+}
+
+bool errands__is_running(const struct entities *es, const struct entity *e)
+{
+    return e->state != NULL && e->state == es->errands->running;
+}
+
+bool errands__are_pending(const struct entities *es)
+{
+    bool pending = !list_is_empty(&es->errands->queue);
+    for (size_t i = 0; i < es->workers->programs_n; i++) {
+        const struct worker_program *p = &es->workers->programs[i];
+        pending |= p->out_n + p->waiting_n > 0;
+    }
+    return pending;
+}
+
+const char *errands__todo_name(const struct entities *es, const struct entity *e)
+{
+    const struct worker_entity *a = errands__worker_entity(es, e);
+    return a != NULL && a->todo != 0 ? worker_type_names[errands__next_todo(a)] : NULL;
 }

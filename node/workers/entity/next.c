@@ -108,7 +108,7 @@ static bool go_one_step(struct entities *es, struct worker_entity *a)
     if (m == NULL)
         return false;
     runqueue__run(es, e, m, INPUT_MESSAGE);
-    if (es->worker_entity == a && a->round_n >= ROUND_HALF && !a->found)
+    if (es->errands->running == a && a->round_n >= ROUND_HALF && !a->found)
         errands__count_turn(a, false); /* the message has needed no worker */
     return true;
 }
@@ -124,27 +124,27 @@ static bool holds_up_many(const struct entity *e)
 /* Does what needs no worker, up to the first thing that needs one, and asks it; or to the end. */
 static void go_on(struct entities *es, struct worker_entity *a)
 {
-    es->worker_entity = a;
+    es->errands->running = a;
     a->found = a->undone = false;
     errands__forget_info(a);
-    while (es->worker_entity == a && a->e->phase == ENTITY_ACTIVE && !a->found &&
+    while (es->errands->running == a && a->e->phase == ENTITY_ACTIVE && !a->found &&
            list_is_empty(&a->wants) && go_one_step(es, a))
         continue;
-    if (es->worker_entity == a && !(a->found && errands__is_offering(a)))
+    if (es->errands->running == a && !(a->found && errands__is_offering(a)))
         errands__forget_offers(a);
-    if (es->worker_entity == a && a->e->phase == ENTITY_ACTIVE && a->found) {
+    if (es->errands->running == a && a->e->phase == ENTITY_ACTIVE && a->found) {
         list_remove(&a->wants); /* the errand's result wakes the entity */
         a->errand.is_urgent = holds_up_many(a->e);
         errand_ask(es->workers, &a->errand);
     }
-    es->worker_entity = NULL;
+    es->errands->running = NULL;
 }
 
 void errands__flush(struct entities *es)
 {
     struct list now, *node;
     list_init(&now);
-    list_splice(&now, &es->worker_queue);
+    list_splice(&now, &es->errands->queue);
     while ((node = list_pop(&now)) != NULL)
         go_on(es, LIST_ENTRY(node, struct worker_entity, wants));
 }

@@ -202,7 +202,7 @@ static bool run_steps(struct troupe_ctx *ctx, struct worker_entity *a, const str
         /* Plans of `start` are dropped later, if tables keep the entity. */
         ctx->barred = type == WORKER_UPGRADE ? 0 : BAR_ENTRIES;
         if (type == WORKER_TAKEN || type == WORKER_REREAD)
-            ctx->barred = replace__bars(&k->offer);
+            ctx->barred = offer__bars(&k->offer);
         ctx->resumes = type == WORKER_START && !k->offer.gone;
         a->random = number_of(a, type);
         int rc = errands__run_effects(ctx, a, k->steps[i].effects, why);
@@ -257,8 +257,8 @@ bool errands__run_offer(struct troupe_ctx *ctx, struct offer *o)
     if (o->read.data != NULL && o->told.data != NULL)
         return run_steps(ctx, a, k) &&
                (!ctx->kind->is_indexed ||
-                replace__take_rows(ctx,
-                                   indexing__prepare_json(ctx, k->index_rows, OLD_ROWS_WRONG)));
+                indexing__take_offer(ctx,
+                                     indexing__prepare_json(ctx, k->index_rows, OLD_ROWS_WRONG)));
     context__fail(ctx, TROUPE_RESOURCE_EXHAUSTED, "the node has no memory for the state");
     return false;
 }

@@ -8,7 +8,7 @@
 #include "node/history/history.h"
 #include "node/kinds/internal.h"
 #include "node/maps/map_fit.h"
-#include "node/maps/tables.h"
+#include "node/maps/maps.h"
 #include "node/maps/tables_in.h"
 #include "node/ops/entity/hot.h"
 #include "node/workers/entity/errand.h"
@@ -128,7 +128,7 @@ void errands__code_changed(void *entities, uint16_t program)
     for (size_t i = 0; i < es->kinds->n; i++) {
         const struct kind *k = &es->kinds->all[i];
         if (k->worker != NULL && k->program == program)
-            tables_in__tell_topic(es, (uint8_t)i, troupe_bytes_of(""), TOPIC_VIEW_ALL);
+            publish__notify(es, (uint8_t)i, troupe_bytes_of(""), TOPIC_VIEW_ALL);
     }
 }
 
@@ -199,7 +199,7 @@ enum troupe_outcome errands__turn_away(struct troupe_ctx *ctx)
                                 k->def->name);
     m->hold = (uint8_t)(removed ? mixed_judge_unknown(ctx->es->kinds, m) : HOLD_FOR_CODE);
     if (m->hold != HOLD_NONE)
-        return (enum troupe_outcome)ERRAND_ASKED; /* errands__keep holds the message */
+        return (enum troupe_outcome)OUTCOME_NEEDS_WORKER; /* errands__keep holds the message */
     kind_explain_no_method(k, troupe_bytes_of(name), why);
     return context__fail_as(ctx, TROUPE_UNIMPLEMENTED, NOT_STARTED(NO_METHOD), "%s", why);
 }

@@ -34,7 +34,7 @@ bool errands__names_transaction(const struct kind *k, const struct troupe_info *
 {
     if (i->type != TROUPE_INFO_REMINDER)
         return false;
-    struct troupe_bytes name = errands__timed_method(i);
+    struct troupe_bytes name = info__timed_method(i);
     int method = name.len == 0 ? -1 : kind_method(k, name);
     return method >= 0 && !method_is_built_in(method) &&
            (k->def->methods[method].flags & TROUPE_METHOD_TRANSACTION) != 0;

@@ -71,7 +71,8 @@ uint64_t errands__number(const struct worker_entity *a)
 static bool is_reminder_again(const struct worker_entity *a)
 {
     const struct plans *p = entity__plans(a->e);
-    uint64_t until_ms = a->es->again_until_ms[entity__pid(a->es, a->e)] + PLAN_CLOCK_STEP_MS;
+    uint64_t until_ms =
+        a->es->errands->again_until_ms[entity__pid(a->es, a->e)] + PLAN_CLOCK_STEP_MS;
     if (p == NULL)
         return true;
     const struct plan_task *t = a->info->method[0] == '\0' ? NULL : task_with_tag(p, a->info->tag);
@@ -96,7 +97,7 @@ static bool is_info_again(const struct worker_entity *a)
 bool errands__is_first_run(const struct worker_entity *a, uint64_t call)
 {
     const struct list *mailbox = &a->e->mailbox;
-    if (a->info != NULL && errands__is_timed(a->info))
+    if (a->info != NULL && info__is_timed(a->info))
         return a->first_runs != 0 && a->todo == 0 && call == errands__number(a);
     for (struct list *l = mailbox->next; l != mailbox; l = l->next) {
         const struct message *m = LIST_ENTRY(l, struct message, link);
@@ -552,7 +553,7 @@ static void put_found(struct writer *w)
 {
     const struct list *mailbox = &w->a->e->mailbox;
     uint64_t random = errands__number(w->a);
-    if (!errands__is_timed(w->a->info)) {
+    if (!info__is_timed(w->a->info)) {
         if (list_is_empty(mailbox))
             return;
         struct message *m = LIST_ENTRY(mailbox->next, struct message, link);
@@ -653,7 +654,7 @@ bool errands__write(void *entities, struct errand *r, struct json_text *t, uint6
         errands__want(es, a->e);
         return false;
     }
-    a->asked = ++es->errands_written;
+    a->asked = ++es->errands->written_n;
     a->chain = a->joins = a->first_runs = a->transaction_call = a->participates_in = 0;
     a->taken_n = 0;
     a->backlog_limit = 0;

@@ -298,7 +298,7 @@ static void plans_survive_moves_and_return_to_the_row(void **state)
         assert_false(entity__plans(resident(id)) != NULL &&
                      entity__plans(resident(id))->in_entries);
     }
-    assert_int_equal(entities(0)->backlog.bytes, 0);
+    assert_int_equal(entities(0)->planner->backlog.bytes, 0);
 }
 
 static void plans_near_the_size_of_a_row_stay_in_entries(void **state)
@@ -373,13 +373,13 @@ static void a_slowed_entity_serves_all_its_callers(void **state)
     struct testcluster_peer *p =
         rush("a", "send", &(struct mill_order){.to = "b", .count = 1}, 1000);
     testcluster_run(&t, 2000);
-    assert_int_equal(entities(0)->backlog.slowed_n, 1);
+    assert_int_equal(entities(0)->planner->backlog.slowed_n, 1);
     assert_in_range(entity__plans(resident("a"))->sends_n, 290, 310); /* 100 a second */
     mill_script.all = TROUPE_OK;
     testcluster_run(&t, 2000); /* one more for each that completes */
     expect_all_ok(p);
     expect_taken("b", 1000);
-    assert_int_equal(entities(0)->backlog.slowed_n, 0);
+    assert_int_equal(entities(0)->planner->backlog.slowed_n, 0);
 }
 
 static void a_slowed_entity_serves_reads_and_saves_little_credit(void **state)
@@ -407,7 +407,7 @@ static void only_a_full_backlog_refuses(void **state)
     order("a", "send", (struct mill_order){.to = "b", .count = 300});
     assert_int_equal(try_order("a", "send", (struct mill_order){.to = "b", .count = 100}).status,
                      TROUPE_RESOURCE_EXHAUSTED);
-    assert_string_equal(entities(0)->backlog.refused_name, "mill/a");
+    assert_string_equal(entities(0)->planner->backlog.refused_name, "mill/a");
     order("a", "send", (struct mill_order){.to = "b", .count = 10});
     mill_script.all = TROUPE_OK;
     testcluster_run(&t, 2000);
@@ -568,7 +568,7 @@ static void backlogs_do_not_close_the_node(void **state)
         snprintf(id, sizeof id, "m%d", i % 20);
         refused_n += try_order(id, "send", (struct mill_order){.to = "b", .count = 50}).status != 0;
     }
-    assert_true(refused_n > 0 && entities(0)->backlog.refused_for_memory);
+    assert_true(refused_n > 0 && entities(0)->planner->backlog.refused_for_memory);
     order("new", "send", (struct mill_order){.to = "b", .count = 1});
     assert_int_equal(entities(0)->refused_memory_n, 0);
     mill_script.all = TROUPE_OK;

@@ -213,7 +213,7 @@ static void look(struct picture *p)
     copy->state = copy->dedup = NULL;
     clear_links(&copy->wake);
     struct entity_extra *extra = ADD(p, e->extra);
-    CLEAR(extra->ended_outputs); /* a cache, which is read only for tasks that are gone */
+    CLEAR(extra->ended); /* a cache, which is read only for tasks that are gone */
     CLEAR(extra->timers);
     CLEAR(extra->timers_cap);
     CLEAR(extra->subscriptions);
@@ -227,7 +227,7 @@ static void look(struct picture *p)
         add(p, "a subscription", B(s->topic));
     (void)ADD(p, owed());
     look_at_plans(p, e->extra->planning);
-    const size_t counts[] = {es->dirty_n, es->sends_out_n, es->tasks->ready_n,
+    const size_t counts[] = {es->dirty_n, es->planner->sends_out_n, es->tasks->ready_n,
                              entity__collections(e)->marks_n};
     add(p, "the node's counts", troupe_bytes(counts, sizeof counts));
 }

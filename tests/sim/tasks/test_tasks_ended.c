@@ -1,5 +1,6 @@
 /* $output returns the output of ended tasks to watchers that name them. */
 #include "node/tasks/ended.h"
+#include "node/tasks/tasks_impl.h"
 #include "tests/sim/tasks/jobs.h"
 
 #define NONE "{\"tasks\":[]}"
@@ -42,7 +43,7 @@ static void an_ended_task_is_listed_on_request_until_it_expires(void **state)
         call("a", "outcomes", "");
         testcluster_run(&t, 2000);
     }
-    assert_int_not_equal(t.nodes[0].rt->entities.ended_outputs_bytes, 0);
+    assert_int_not_equal(t.nodes[0].rt->entities.tasks->ended_outputs_bytes, 0);
     assert_string_equal(output_of("a", 0), NONE);
 }
 
@@ -68,11 +69,11 @@ static void deleting_or_unloading_drops_the_output(void **state)
     say(1, "emit", "2");
     call("a", "delete", "");
     testcluster_run(&t, 200);
-    assert_int_equal(t.nodes[0].rt->entities.ended_outputs_bytes, 0);
+    assert_int_equal(t.nodes[0].rt->entities.tasks->ended_outputs_bytes, 0);
     run_task("a", "3");
     assert_string_equal(output_of("a", 0), NONE);
     testcluster_run(&t, 5000);
-    assert_int_equal(t.nodes[0].rt->entities.ended_outputs_bytes, 0);
+    assert_int_equal(t.nodes[0].rt->entities.tasks->ended_outputs_bytes, 0);
 }
 
 static void the_oldest_outputs_make_room(void **state)
@@ -99,7 +100,7 @@ static void a_node_keeps_a_limited_number_of_bytes(void **state)
     for (uint32_t i = 0; i < ENTITIES_N; i++)
         say_now(i, "finish", "\"OK\",0");
     testcluster_run(&t, 1000);
-    assert_in_range(t.nodes[0].rt->entities.ended_outputs_bytes,
+    assert_in_range(t.nodes[0].rt->entities.tasks->ended_outputs_bytes,
                     ENDED_OUTPUTS_NODE_BYTES - (1 << 20), ENDED_OUTPUTS_NODE_BYTES);
 }
 

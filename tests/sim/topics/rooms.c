@@ -6,6 +6,7 @@
 #include <stdlib.h>
 
 #include "node/entities/entities.h"
+#include "node/workers/entity/state.h"
 #include "topic.pb-c.h"
 
 enum { NAMES_SHOWN = 3 };

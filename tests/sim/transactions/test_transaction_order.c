@@ -159,7 +159,7 @@ static void a_batch_keeps_its_order_while_a_participant_is_unreachable(void **st
 
 static bool has_aside(struct testcluster *tc, uint32_t n)
 {
-    return tc->nodes[n].rt->entities.asides_n > 0;
+    return tc->nodes[n].rt->entities.locks->asides_n > 0;
 }
 
 static void assert_only_a_batch_waits_aside(uint32_t through)

@@ -1,6 +1,7 @@
 /* A transaction that reads an entity neither stalls it nor stores anything in it. */
 #include "node/entities/entities_impl.h"
 #include "node/runtime/runtime_impl.h"
+#include "node/transactions/entity/locks_impl.h"
 #include "tests/sim/transactions/wallet_stories.h"
 
 enum { BUSY_MS = 900, HOLD_MS = 40 };
@@ -115,7 +116,7 @@ static struct entity *wallet_on_node_0(const char *name)
 /* Makes the readers of a locked wallet on node 0 yield at once: see locks/reader.c. */
 static void fill_bucket(const char *name)
 {
-    wallet_on_node_0(name)->extra->readers_empty_ns = t.now.mono_ns + 5000 * TESTCLUSTER_MS;
+    locks__of(wallet_on_node_0(name))->readers_empty_ns = t.now.mono_ns + 5000 * TESTCLUSTER_MS;
 }
 
 static void a_read_of_an_undecided_change_is_repeated(void **state)

@@ -14,6 +14,7 @@
 #include <jansson.h>
 
 #include "node/entities/entities.h"
+#include "node/workers/entity/state.h"
 #include "sdk/testkit/cluster/testcluster.h"
 
 /* JSON in these tests has single quotes. */

@@ -1,6 +1,7 @@
 /* See node_all.h. */
 #include "tests/unit/node/node_all.h"
 
+#include "node/runtime/wire.h"
 #include "tests/sim/fixtures/note.h"
 
 void node_all_open(struct node_all *h, bool gossip)
@@ -16,6 +17,7 @@ void node_all_open(struct node_all *h, bool gossip)
     h->entities.kinds = &ps->kinds;
     h->entities.workers = &h->workers;
     h->entities.ownership = &ps->ownership;
+    h->entities.features = node_features;
     h->ownership_part.self = &ps->self;
     h->ownership_part.fx = &ps->fx;
     h->ownership_part.view = &ps->view;

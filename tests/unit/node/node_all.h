@@ -4,6 +4,7 @@
 #ifndef TROUPE_TESTS_NODE_HOUSE_H
 #define TROUPE_TESTS_NODE_HOUSE_H
 
+#include "node/entities/entities_state.h"
 #include "node/indexes/indexes.h"
 #include "node/ownership/ownership.h"
 #include "node/topics/topics.h"

@@ -3,6 +3,7 @@
 #include <stdlib.h>
 
 #include "common/base/name.h"
+#include "node/entities/entities_state.h"
 #include "node/transactions/entity/locks.h"
 #include "tools/sim/combined/indexes/indexes.h"
 #include "tools/sim/combined/model.h"

@@ -8,6 +8,7 @@
 #include "common/base/built_in.h"
 #include "common/base/invariant.h"
 #include "node/entities/entities.h"
+#include "node/workers/entity/state.h"
 #include "tools/sim/combined/combined.h"
 #include "tools/sim/journals/journals.h"
 #include "tools/sim/kinds.h"

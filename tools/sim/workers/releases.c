@@ -29,7 +29,7 @@ struct releases {
 static void set_current(struct world *w, struct release r)
 {
     struct releases *rs = w->releases;
-    for (enum feature f = 0; f < FEATURES; f++) {
+    for (enum release_feature f = 0; f < FEATURES; f++) {
         if (!release_has(&rs->current, f))
             rs->offered_ns[f] = w->now_ns + ANNOUNCE_MS * WORLD_MS;
     }
@@ -185,7 +185,7 @@ bool releases_are_recorded(const struct world *w, const struct release *r)
     return is_recorded;
 }
 
-bool releases_offer(const struct world *w, enum feature feature, uint64_t since_ns)
+bool releases_offer(const struct world *w, enum release_feature feature, uint64_t since_ns)
 {
     return release_has(&w->releases->current, feature) &&
            w->releases->offered_ns[feature] <= since_ns;

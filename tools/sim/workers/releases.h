@@ -13,7 +13,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-enum feature {
+enum release_feature {
     FEATURE_BASE, /* every release has it */
     FEATURE_METHOD,
     FEATURE_PARAMETER,
@@ -25,7 +25,7 @@ enum feature {
 struct release {
     uint32_t number; /* 0: the run has no releases */
     uint32_t version;
-    unsigned features;        /* bits of enum feature */
+    unsigned features;        /* bits of enum release_feature */
     bool gives_no_roles;      /* the members' policy gives nobody a role */
     bool hides_data;          /* renames a field of the meters without a declaration */
     uint32_t edition;         /* of the members' indexes, which have their own deploys */
@@ -33,7 +33,7 @@ struct release {
     uint32_t member_version;
 };
 
-static inline bool release_has(const struct release *r, enum feature feature)
+static inline bool release_has(const struct release *r, enum release_feature feature)
 {
     return (r->features >> feature & 1) != 0;
 }
@@ -57,6 +57,6 @@ bool releases_is_outdated(const struct world *w, const struct release *r);
 /* Returns whether the record has a saved layout of `meter` in the release's version. */
 bool releases_are_recorded(const struct world *w, const struct release *r);
 /* Returns whether the feature was deployed to a node by then, and has not been withdrawn since. */
-bool releases_offer(const struct world *w, enum feature feature, uint64_t since_ns);
+bool releases_offer(const struct world *w, enum release_feature feature, uint64_t since_ns);
 
 #endif

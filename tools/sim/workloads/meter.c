@@ -16,17 +16,18 @@ static const struct troupe_method methods[FEATURES] = {
     [FEATURE_KIND] = {.name = "measure"},
 };
 
-const char *meter_kind(enum feature feature)
+const char *meter_kind(enum release_feature feature)
 {
     return feature == FEATURE_KIND ? "gauge" : "meter";
 }
 
-const char *meter_method(enum feature feature)
+const char *meter_method(enum release_feature feature)
 {
     return methods[feature].name;
 }
 
-const char *meter_request(struct arena *arena, uint32_t job, enum feature feature, bool sent)
+const char *meter_request(struct arena *arena, uint32_t job, enum release_feature feature,
+                          bool sent)
 {
     bool has_by = feature == FEATURE_PARAMETER || feature == FEATURE_SCHEMA;
     return arena_printf(arena, REQUEST_HEAD "%u%s%s}", job, sent ? ",\"sent\":true" : "",
@@ -35,7 +36,7 @@ const char *meter_request(struct arena *arena, uint32_t job, enum feature featur
 
 /* ---- hello ---- */
 
-static void declare_method(struct json_text *t, const struct release *r, enum feature f)
+static void declare_method(struct json_text *t, const struct release *r, enum release_feature f)
 {
     const char *by = "";
     if ((f == FEATURE_PARAMETER || f == FEATURE_SCHEMA) && release_has(r, f))
@@ -76,7 +77,7 @@ void meter_declare(struct json_text *t, const struct release *r)
 {
     begin_kind(t, r, "meter", r->version);
     for (uint32_t i = 0; i < FEATURE_KIND; i++) {
-        enum feature f = (i + r->number) % FEATURE_KIND;
+        enum release_feature f = (i + r->number) % FEATURE_KIND;
         if (f != FEATURE_METHOD || release_has(r, f))
             declare_method(t, r, f);
     }
@@ -108,7 +109,7 @@ static enum script_outcome run_once(struct script_call *c, uint32_t *done, const
 static enum script_outcome begin_job(struct script_call *c, struct meter_state *s)
 {
     const struct meter_job *job = job_of(c);
-    enum feature f = release_has(c->release, job->send) ? job->send : FEATURE_BASE;
+    enum release_feature f = release_has(c->release, job->send) ? job->send : FEATURE_BASE;
     const char *request = meter_request(c->arena, job->number, f, true);
     script_effect(c, "[\"send\",\"%s\",\"%s\",\"%s\",%s,0]", meter_kind(f), job->to.text,
                   meter_method(f), request);
@@ -120,7 +121,7 @@ static enum script_outcome begin_job(struct script_call *c, struct meter_state *
 
 static enum script_outcome run_method(struct script_call *c, struct meter_state *s)
 {
-    enum feature f = (enum feature)c->method;
+    enum release_feature f = (enum release_feature)c->method;
     bool understands = release_has(c->release, f);
     if (!understands && f == FEATURE_SCHEMA)
         return SCRIPT_UNFIT;

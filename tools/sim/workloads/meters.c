@@ -42,7 +42,8 @@ struct meter_job *meters_job(const struct world *w, uint32_t number)
     return &w->meters->jobs[number];
 }
 
-bool meters_can_rely_on(const struct world *w, const struct meter_job *job, enum feature feature)
+bool meters_can_rely_on(const struct world *w, const struct meter_job *job,
+                        enum release_feature feature)
 {
     return w->no_faults && releases_offer(w, feature, job->begun_ns);
 }
@@ -86,9 +87,9 @@ static void answered(void *data, uint64_t ticket, const struct rpc_reply *reply,
     wait_ms(c, dice_below(&c->w->dice, THINK_MS_MAX));
 }
 
-static enum feature draw_feature(struct world *w)
+static enum release_feature draw_feature(struct world *w)
 {
-    enum feature f = (enum feature)dice_below(&w->dice, FEATURES);
+    enum release_feature f = (enum release_feature)dice_below(&w->dice, FEATURES);
     return releases_offer(w, f, w->now_ns) ? f : FEATURE_BASE;
 }
 
@@ -149,7 +150,8 @@ static void go_on(struct world *w, void *data)
 
 /* ---- the end ---- */
 
-static struct meter_state stored(struct world *w, enum feature feature, const struct era_id *id)
+static struct meter_state stored(struct world *w, enum release_feature feature,
+                                 const struct era_id *id)
 {
     struct store_key key = {.kind = troupe_bytes_of(meter_kind(feature)),
                             .id = troupe_bytes_of(id->text)};

@@ -20,7 +20,8 @@ struct meter_job {
     uint32_t number;
     uint64_t era, begun_ns;
     struct era_id from, to;
-    enum feature call, send; /* code that lacks the feature `send` uses FEATURE_BASE instead */
+    enum release_feature call,
+        send; /* code that lacks the feature `send` uses FEATURE_BASE instead */
     bool reminds, acknowledged;
     bool refused; /* the sender was told so. Not in its state, because that handler may fail */
 };
@@ -39,9 +40,10 @@ static inline uint32_t meter_bit(const struct meter_job *job)
 
 extern const struct script_kind meter_script;
 
-const char *meter_kind(enum feature feature);
-const char *meter_method(enum feature feature);
-const char *meter_request(struct arena *arena, uint32_t job, enum feature feature, bool sent);
+const char *meter_kind(enum release_feature feature);
+const char *meter_method(enum release_feature feature);
+const char *meter_request(struct arena *arena, uint32_t job, enum release_feature feature,
+                          bool sent);
 /* Appends the release's kinds to the list in a `hello`. */
 void meter_declare(struct json_text *t, const struct release *r);
 
@@ -55,6 +57,7 @@ void meters_settle(struct world *w);
 /* The pointer is valid until the next job begins. */
 struct meter_job *meters_job(const struct world *w, uint32_t number);
 /* Returns whether the job's call or message with this feature must be understood. */
-bool meters_can_rely_on(const struct world *w, const struct meter_job *job, enum feature feature);
+bool meters_can_rely_on(const struct world *w, const struct meter_job *job,
+                        enum release_feature feature);
 
 #endif

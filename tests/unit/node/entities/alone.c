@@ -9,6 +9,7 @@
 
 #include <cmocka.h>
 
+#include "node/runtime/wire.h"
 #include "tests/unit/node/win_partition.h"
 
 enum { RUN_MAX = 1000 }; /* letters that arrive at once */
@@ -124,6 +125,7 @@ void alone_open_with(struct alone *a, const struct worker_hello *worker)
     a->es.ownership = &a->p.ownership;
     a->es.calls = &a->p.calls;
     a->es.kinds = &a->p.kinds;
+    a->es.features = node_features;
     a->p.self.config.kinds = kinds;
     a->p.self.config.kinds_n = 1;
     a->p.self.config.programs = programs;

@@ -5,6 +5,7 @@
 #define TROUPE_TESTS_ENTITIES_ALONE_H
 
 #include "node/entities/entities.h"
+#include "node/entities/entities_state.h"
 #include "tests/unit/node/node_parts.h"
 
 /* Of the kind `tally`, whose entities count. All but CRASH answer with the count. */

@@ -11,6 +11,7 @@
 #include "node/maps/tables_in.h"
 #include "node/ops/entity/inspect.h"
 #include "node/ops/entity/replace.h"
+#include "node/workers/entity/state.h"
 #include "tests/unit/node/entities/alone.h"
 
 #define HELLO                                                                                      \

@@ -9,6 +9,7 @@
 #include <cmocka.h>
 
 #include "node/entities/entities_impl.h"
+#include "node/workers/entity/state.h"
 #include "tests/unit/node/entities/alone.h"
 
 #define HELLO                                                                                      \

@@ -1,6 +1,7 @@
 /* What $node tells to those who look at a node: history, hot entities, the log, one entity. */
 #include <math.h>
 
+#include "node/ops/entity/admin.h"
 #include "node/ops/history_kept.h"
 #include "node/ops/ops.h"
 #include "proto/pack.h"
@@ -308,7 +309,7 @@ static void costs_are_counted_while_somebody_asks(void **state)
     call_note("a", NOTE_SET);
     call_note("b", NOTE_SET);
     node_all_load_new(&node_all);
-    assert_null(node_all.entities.hot);
+    assert_null(node_all.entities.admin->hot);
     assert_int_equal(ask_top()->n_entities, 0);
     for (int i = 0; i < 6; i++)
         call_note(i % 3 == 0 ? "a" : "b", NOTE_READ);
@@ -323,7 +324,7 @@ static void costs_are_counted_while_somebody_asks(void **state)
     assert_string_equal(top->methods[0]->method, "read");
     node_parts_pass(parts, 20000);
     entities_collect(&node_all.entities);
-    assert_null(node_all.entities.hot);
+    assert_null(node_all.entities.admin->hot);
 }
 
 /* ---- inspect, persist, stop ---- */

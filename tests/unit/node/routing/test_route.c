@@ -33,6 +33,7 @@ static int open_story(void **state)
         .kinds = &parts->kinds,
         .peers = &parts->peers,
         .members = &parts->members,
+        .workers = &node_all.workers,
         .entities = &node_all.entities,
         .ownership_part = &node_all.ownership_part,
         .topics = &node_all.topics,
