@@ -57,7 +57,7 @@ void entities_reap(struct entities *es);
 
 /* ---- at each collect ---- */
 
-/* Sends due saves, queued loads and errands. Evicts entities if the node is over its limits. */
+/* Sends due saves, queued loads and invocations. Evicts entities if the node is over its limits. */
 void entities_collect(struct entities *es);
 /* Writes trail records for changes since entities_collect, and sends saves that became urgent. Call
  * after the last callback of a collect and before its replies are taken. */
@@ -70,11 +70,11 @@ uint64_t entities_next_ns(const struct entities *es);
 /* Schedules warming: loads the partition's recently saved entities before they are called. For an
  * owned partition that has no entities in memory. */
 void entities_warm(struct entities *es, uint32_t pid);
-/* Resumes the loads, saves and errands of a partition that this node may serve again. */
+/* Resumes the loads, saves and invocations of a partition that this node may serve again. */
 void partition_resume(struct entities *es, uint32_t pid);
 /* Quiesces a frozen partition for a handoff. Returns true once no entity has a load, save, message
  * or call in progress. Times out the entities' calls made at or before waited_ns, and recalls their
- * errands. With waited_ns 0, calls and errands keep running. */
+ * invocations. With waited_ns 0, calls and invocations keep running. */
 bool partition_rest(struct entities *es, uint32_t pid, uint64_t waited_ns);
 /* Saves the changes of a frozen partition that must not move unsaved: a trail record is
  * valid only in its own epoch, which the move ends. Call repeatedly until the result is true. */

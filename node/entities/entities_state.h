@@ -18,16 +18,16 @@ struct entities {
 
     /* Each feature's own state, of a type that only the feature defines. */
     struct {
-        struct guard *guard;       /* node/access */
-        struct entries *entries;   /* node/collections; NULL until collections are used */
-        struct backfill *backfill; /* node/indexes */
-        struct maps *maps;         /* node/maps */
-        struct admin *admin;       /* node/ops */
-        struct planner *planner;   /* node/plans */
-        struct tasks *tasks;       /* node/tasks */
-        struct trailing *trailing; /* node/trail; NULL: the node has no trail */
-        struct locks *locks;       /* node/transactions */
-        struct errands *errands;   /* node/workers */
+        struct guard *guard;             /* node/access */
+        struct entries *entries;         /* node/collections; NULL until collections are used */
+        struct backfill *backfill;       /* node/indexes */
+        struct maps *maps;               /* node/maps */
+        struct admin *admin;             /* node/ops */
+        struct planner *planner;         /* node/plans */
+        struct tasks *tasks;             /* node/tasks */
+        struct trailing *trailing;       /* node/trail; NULL: the node has no trail */
+        struct locks *locks;             /* node/transactions */
+        struct invocations *invocations; /* node/workers */
     };
 
     /* The core. */

@@ -11,7 +11,7 @@
 
 enum entity_input : uint8_t; /* see run/admit.h */
 enum snapshot_use : uint8_t; /* see snapshot.h */
-struct errand_result;
+struct invocation_result;
 struct failure;
 struct json_text;
 struct save_batch;
@@ -119,43 +119,45 @@ extern const struct feature workers_feature;
 extern const struct state_format format_worker; /* see format/format.h */
 
 /* Returns whether this `info` callback needs a worker's result that has not arrived. If so, makes
- * the callback the entity's next errand. */
-bool errands__has_to_ask(struct entities *es, struct entity *e, const struct troupe_info *info,
-                         struct info_origin origin);
+ * the callback the entity's next invocation. */
+bool invocations__has_to_ask(struct entities *es, struct entity *e, const struct troupe_info *info,
+                             struct info_origin origin);
 /* Returns whether the `info` callback can run now. Call this before dequeuing a timer, reminder or
  * event: on false, the input must stay queued until the worker has answered. */
-static inline bool errands__may_tell(struct entities *es, struct entity *e,
-                                     const struct troupe_info *info, struct info_origin origin)
+static inline bool invocations__may_tell(struct entities *es, struct entity *e,
+                                         const struct troupe_info *info, struct info_origin origin)
 {
-    return es->kinds->all[e->kind].worker == NULL || !errands__has_to_ask(es, e, info, origin);
+    return es->kinds->all[e->kind].worker == NULL || !invocations__has_to_ask(es, e, info, origin);
 }
 /* Schedules a worker's entity to process its next input at the end of the node's turn. */
-void errands__want(struct entities *es, struct entity *e);
+void invocations__want(struct entities *es, struct entity *e);
 /* Puts a message back at the front of the mailbox until the worker has answered. Returns
  * false if too many messages wait; the message is then refused. */
-bool errands__keep(struct entities *es, struct entity *e, struct message *m);
-/* Returns whether the entity has an errand outstanding, or is scheduled by errands__want. */
-bool errands__is_busy(const struct entities *es, const struct entity *e);
+bool invocations__keep(struct entities *es, struct entity *e, struct message *m);
+/* Returns whether the entity has an invocation outstanding, or is scheduled by invocations__want.
+ */
+bool invocations__is_busy(const struct entities *es, const struct entity *e);
 /* Returns the number that the worker uses for the current call's deferred reply. Returns 0 for a
  * kind in C, where the node chooses the number. */
-uint64_t errands__deferred_number(const struct troupe_ctx *ctx);
+uint64_t invocations__deferred_number(const struct troupe_ctx *ctx);
 /* Returns whether the feature is running this entity's input now: see WAIT_WORKER. */
-bool errands__is_running(const struct entities *es, const struct entity *e);
+bool invocations__is_running(const struct entities *es, const struct entity *e);
 /* Returns whether any entity waits for a worker. */
-bool errands__are_pending(const struct entities *es);
-/* Recalls the entity's errand, and returns its messages to routing, because a handoff cannot wait.
- * The next owner repeats the errand. */
-void errands__give_up(struct entities *es, struct entity *e);
+bool invocations__are_pending(const struct entities *es);
+/* Recalls the entity's invocation, and returns its messages to routing, because a handoff cannot
+ * wait. The next owner repeats the invocation. */
+void invocations__give_up(struct entities *es, struct entity *e);
 /* Returns whether the message would deadlock: the entity awaits an answer in the same call
  * chain. */
-bool errands__is_circle(const struct entities *es, const struct entity *e, const struct message *m);
+bool invocations__is_circle(const struct entities *es, const struct entity *e,
+                            const struct message *m);
 /* Returns the name of the worker's callback that is due before any call, such as "start", or NULL.
  */
-const char *errands__todo_name(const struct entities *es, const struct entity *e);
+const char *invocations__todo_name(const struct entities *es, const struct entity *e);
 /* Returns whether the worker's handler has succeeded. r may be NULL. */
-bool errands__has_worked(const struct errand_result *r);
+bool invocations__has_worked(const struct invocation_result *r);
 /* Sets the failure's class, frame and stack from the worker's result. */
-void errands__describe_exception(const struct errand_result *r, struct failure *f);
+void invocations__describe_exception(const struct invocation_result *r, struct failure *f);
 /* Returns whether a list of watchers can go to the entity's worker now. If not, the table is being
  * read, and the list will be requested again; or the worker does not declare `watchers_table`. */
 bool announced__are_known(struct entities *es, struct entity *e);

@@ -17,7 +17,7 @@ void partition_resume(struct entities *es, uint32_t pid)
         if (e->phase == ENTITY_LOADING && e->io == IO_NONE)
             entity__load(es, e);
         if (e->phase == ENTITY_ACTIVE && es->kinds->all[e->kind].worker != NULL)
-            errands__want(es, e);
+            invocations__want(es, e);
         if (e->phase == ENTITY_LOADING || entity__is_clean(e))
             continue;
         if (e->durable <= e->saved) /* a previous owner may have acknowledged the change */
@@ -178,7 +178,7 @@ bool partition_rest(struct entities *es, uint32_t pid, uint64_t waited_ns)
         if (es->kinds->all[e->kind].worker == NULL)
             mailbox__return(es, e); /* messages that wait for a turn do, too */
         else if (waited_ns > 0)
-            errands__give_up(es, e);
+            invocations__give_up(es, e);
     }
     for (uint32_t s = 0; s < table_slots(t) && quiet; s++)
         quiet = t->slots[s] == NULL || entity__pending(t->slots[s], PENDING_FOR_HANDOFF) == 0;

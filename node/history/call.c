@@ -151,7 +151,7 @@ void history__run_read(struct troupe_ctx *ctx)
     INVARIANT(ctx->m->type == MESSAGE_REQUEST); /* node/routing has refused letters */
     struct request r;
     uint8_t key[ENTRY_SEQ_BYTES];
-    struct worker_entity *a = errands__worker_entity(ctx->es, ctx->e);
+    struct worker_entity *a = invocations__worker_entity(ctx->es, ctx->e);
     bool has_crashed = ctx->e->extra != NULL && ctx->e->extra->quarantines > 0;
     if (a != NULL && a->todo != 0) /* the history may explain why `start` fails */
         a->shows_history = ctx->e->stop_idle || has_crashed;

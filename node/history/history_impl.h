@@ -6,7 +6,7 @@
 #include "node/history/history.h"
 #include "node/history/summary.h"
 #include "node/plans/entity/planning.h"
-#include "node/workers/entity/errand.h"
+#include "node/workers/entity/invocation.h"
 #include "proto/history/record.h"
 
 static inline struct collection *history__log(const struct entity *e)

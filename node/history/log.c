@@ -14,7 +14,7 @@ bool history__exists(const struct entity *e)
 
 bool history__is_kept(const struct entities *es, const struct entity *e)
 {
-    const struct worker_entity *a = errands__worker_entity(es, e);
+    const struct worker_entity *a = invocations__worker_entity(es, e);
     return history__exists(e) || (a != NULL && a->declared->history != NULL);
 }
 
@@ -75,7 +75,7 @@ struct history_summary *history__append(struct entities *es, struct entity *e,
 
 bool history__clear(struct entities *es, struct entity *e)
 {
-    struct worker_entity *a = errands__worker_entity(es, e);
+    struct worker_entity *a = invocations__worker_entity(es, e);
     struct history_summary *summary = history__summary(e);
     struct collection *log = history__log(e);
     bool changes = log != NULL || summary_has_records(summary);

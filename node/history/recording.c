@@ -137,7 +137,7 @@ static void record_volatile(struct worker_entity *a, struct troupe_bytes state, 
 
 void history__record_volatile(struct entities *es, struct entity *e)
 {
-    struct worker_entity *a = errands__worker_entity(es, e);
+    struct worker_entity *a = invocations__worker_entity(es, e);
     if (a != NULL && a->recorded != NULL)
         record_volatile(a, or_empty(a->state), a->version);
 }
@@ -239,7 +239,7 @@ static void record_change(struct troupe_ctx *ctx, struct worker_entity *a, bool 
 
 void history__record(struct troupe_ctx *ctx, int what)
 {
-    struct worker_entity *a = errands__worker_entity(ctx->es, ctx->e);
+    struct worker_entity *a = invocations__worker_entity(ctx->es, ctx->e);
     if (what == TROUPE_DELETE &&
         (a == NULL || a->declared->history == NULL || !a->declared->history->after_delete)) {
         history__clear(ctx->es, ctx->e);

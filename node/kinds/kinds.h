@@ -135,7 +135,8 @@ struct kind_slots {
 int kinds_init(struct kinds *kinds, const struct runtime_config *config, char *errmsg);
 void kinds_close(struct kinds *kinds);
 
-/* Gives a program the kinds of `hello`; see errand_owner.declares. Call kinds_code_changed next. */
+/* Gives a program the kinds of `hello`; see invocation_owner.declares. Call kinds_code_changed
+ * next. */
 bool kinds_redeclare(struct kinds *kinds, const struct workers *ws, uint16_t program,
                      const struct worker_hello *hello, bool must_serve, char why[WORKER_WHY_BYTES]);
 /* Notes that a program runs other code, and tells the other nodes. */

@@ -6,9 +6,9 @@
 #include "node/entities/format/format.h"
 #include "node/indexes/entity/indexing.h"
 #include "node/ops/entity/replace.h"
-#include "node/workers/entity/errand.h"
+#include "node/workers/entity/invocation.h"
 
-/* Keys that wait for the end of an errand. */
+/* Keys that wait for the end of an invocation. */
 struct entry_keys {
     size_t saved_len;
     char text[]; /* the saved state, then store_row.entry_keys */
@@ -24,12 +24,12 @@ static void keep_pending(struct worker_entity *a, const struct store_row *row)
     a->keys->saved_len = row->state.len;
     memcpy(a->keys->text, row->state.data, row->state.len);
     memcpy(a->keys->text + row->state.len, row->entry_keys, keys_size);
-    errands__want(a->es, a->e);
+    invocations__want(a->es, a->e);
 }
 
 void entry_keys__apply_pending(struct entities *es, struct entity *e)
 {
-    struct worker_entity *a = errands__worker_entity(es, e);
+    struct worker_entity *a = invocations__worker_entity(es, e);
     struct troupe_ctx ctx;
     context__open(&ctx, es, e, NULL);
     struct offer o = {.told = entry_keys__insert(&es->scratch, a->keys->text + a->keys->saved_len,
@@ -38,7 +38,7 @@ void entry_keys__apply_pending(struct entities *es, struct entity *e)
     free(a->keys);
     a->keys = NULL;
     bool changed = o.told.len > 0 && o.told.len <= es->self->config.state_bytes_max &&
-                   errands__keep_offer(&ctx, &o);
+                   invocations__keep_offer(&ctx, &o);
     int outcome = changed ? TROUPE_DURABLE : TROUPE_UNCHANGED;
     if (changed && ctx.kind->is_indexed)
         ctx.index_update = indexing__prepare_json(&ctx, troupe_bytes(NULL, 0), OLD_ROWS_STALE);
@@ -82,7 +82,7 @@ void entry_keys__assigned(struct entities *es, struct entity *e, const struct st
     if (row->entry_keys == NULL || row->state.len == 0 || e->phase != ENTITY_ACTIVE || e->tabled ||
         e->absent)
         return;
-    struct worker_entity *a = errands__worker_entity(es, e);
+    struct worker_entity *a = invocations__worker_entity(es, e);
     if (a != NULL)
         keep_pending(a, row);
     else

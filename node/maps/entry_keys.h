@@ -11,8 +11,8 @@
 
 /* ---- entry_keys.c ---- */
 
-/* Applies row->entry_keys: at once for a kind in C, and before the next errand for a worker's kind.
- * The entity can crash if memory runs out. */
+/* Applies row->entry_keys: at once for a kind in C, and before the next invocation for a worker's
+ * kind. The entity can crash if memory runs out. */
 void entry_keys__assigned(struct entities *es, struct entity *e, const struct store_row *row);
 /* Applies and frees the pending keys of a worker's entity that may run. */
 void entry_keys__apply_pending(struct entities *es, struct entity *e);

@@ -3,7 +3,7 @@
 #include "node/maps/tables_in.h"
 #include "node/ops/entity/replace.h"
 #include "node/plans/entity/planning.h"
-#include "node/workers/entity/errand.h"
+#include "node/workers/entity/invocation.h"
 
 static bool would_change(const struct kind *k, const struct message *m)
 {
@@ -212,7 +212,7 @@ const char *tables_in__why_not_plan(const struct troupe_ctx *ctx)
 {
     if (!ctx->e->tabled)
         return NULL;
-    const struct worker_entity *a = errands__worker_entity(ctx->es, ctx->e);
+    const struct worker_entity *a = invocations__worker_entity(ctx->es, ctx->e);
     if (a != NULL && a->todo != 0) /* the worker's start hook */
         return NULL;
     bool is_hook = ctx->info != NULL ? ctx->info->type == TROUPE_INFO_TAKEN ||

@@ -3,11 +3,11 @@
 #include <stdlib.h>
 
 #include "node/ops/entity/replace.h"
-#include "node/workers/entity/errand.h"
+#include "node/workers/entity/invocation.h"
 
 static void free_pending(struct entities *es, struct entity *e)
 {
-    struct worker_entity *a = errands__worker_entity(es, e);
+    struct worker_entity *a = invocations__worker_entity(es, e);
     if (a == NULL)
         return;
     free(a->reread);
@@ -46,7 +46,7 @@ static bool run(struct entities *es, struct entity *e, struct troupe_bytes saved
 
 bool replace__go_on(struct entities *es, struct entity *e)
 {
-    const struct reread *r = errands__worker_entity(es, e)->reread;
+    const struct reread *r = invocations__worker_entity(es, e)->reread;
     return run(es, e, troupe_bytes(r->saved, r->len), r->gone, r->first, r->done);
 }
 
@@ -55,7 +55,7 @@ void replace__reread(struct entities *es, struct entity *e, const struct troupe_
 {
     INVARIANT((entity__stops(es, e, INPUT_ROWS) & ~(WAIT_WORKER | WAIT_CODE)) == 0);
     struct troupe_bytes bytes = saved == NULL ? troupe_bytes(NULL, 0) : *saved;
-    struct worker_entity *a = errands__worker_entity(es, e);
+    struct worker_entity *a = invocations__worker_entity(es, e);
     if (a == NULL) {
         run(es, e, bytes, saved == NULL, false, done);
         return;
@@ -71,14 +71,14 @@ void replace__reread(struct entities *es, struct entity *e, const struct troupe_
         memcpy(r->saved, bytes.data, bytes.len);
     free_pending(es, e);
     a->reread = r;
-    errands__want(es, e);
+    invocations__want(es, e);
 }
 
 void replace__judge_first(struct entities *es, struct entity *e, struct troupe_bytes saved,
                           reread_cb done)
 {
     replace__reread(es, e, &saved, done);
-    struct worker_entity *a = e->phase == ENTITY_ACTIVE ? errands__worker_entity(es, e) : NULL;
+    struct worker_entity *a = e->phase == ENTITY_ACTIVE ? invocations__worker_entity(es, e) : NULL;
     if (a != NULL && a->reread != NULL)
         a->reread->first = true;
 }

@@ -57,7 +57,7 @@ void keeper__resume(struct entities *es, struct entity *e)
         s->missed = TROUPE_MISSED_SOME;
     timers__rearm(es, e);
     if (es->kinds->all[e->kind].worker != NULL)
-        errands__want(es, e);
+        invocations__want(es, e);
     mailbox__return(es, e);
 }
 

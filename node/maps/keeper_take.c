@@ -134,7 +134,7 @@ static void offer(struct entities *es, struct entity *e, struct message *m)
     }
     context__close(&ctx); /* with the view and the letters of the offered state */
     if (end == OFFER_ASKED)
-        errands__keep(es, e, m);
+        invocations__keep(es, e, m);
     else
         entity__end_visit(es, e);
 }

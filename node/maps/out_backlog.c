@@ -13,7 +13,7 @@
 #include "node/maps/map_fit.h"
 #include "node/maps/rows_warning.h"
 #include "node/maps/tables_out.h"
-#include "node/workers/entity/errand.h"
+#include "node/workers/entity/invocation.h"
 
 enum {
     PAGE_ROWS = 500,
@@ -182,7 +182,7 @@ static bool prepare(struct entities *es, struct arena *arena, struct store_row *
     if (active && entity__is_clean(e) && e->version == row->version)
         say_upgraded(es, e, arena, row);
     if (active)
-        return row->tables == STORE_TABLES_STATE || !errands__is_busy(es, e);
+        return row->tables == STORE_TABLES_STATE || !invocations__is_busy(es, e);
     return e != NULL ? e->phase != ENTITY_LOADING : !start(es, k, row);
 }
 

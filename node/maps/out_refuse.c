@@ -9,7 +9,7 @@
  * usual, and its rows can lag. A worker's result shows that in advance; a C handler runs again. */
 #include "node/maps/tables_in.h"
 #include "node/maps/tables_out.h"
-#include "node/workers/entity/errand.h"
+#include "node/workers/entity/invocation.h"
 
 /* Until the store has described a new map, a refusal is the safe guess. */
 bool tables_out__may_refuse(const struct entities *es, uint8_t kind)
@@ -29,18 +29,18 @@ bool tables_out__may_transact(const struct entities *es, const struct message *m
 bool tables_out__transacts(const struct entities *es, const struct entity *e,
                            const struct message *m)
 {
-    const struct worker_entity *a = errands__worker_entity(es, e);
+    const struct worker_entity *a = invocations__worker_entity(es, e);
     if (e->tabled)
         return false;
     if (a == NULL)
         return tables_out__may_transact(es, m);
-    return tables_out__may_refuse(es, e->kind) && errands__result_can_transact(a);
+    return tables_out__may_refuse(es, e->kind) && invocations__result_can_transact(a);
 }
 
 bool tables_out__reminder_transacts(const struct entities *es, const struct entity *e)
 {
-    const struct worker_entity *a = errands__worker_entity(es, e);
+    const struct worker_entity *a = invocations__worker_entity(es, e);
     if (e->tabled || !tables_out__may_refuse(es, e->kind))
         return false;
-    return a == NULL ? !e->owes : errands__result_can_transact(a);
+    return a == NULL ? !e->owes : invocations__result_can_transact(a);
 }

@@ -5,7 +5,7 @@
 #include <stdlib.h>
 
 #include "common/base/utf8.h"
-#include "node/workers/entity/errand.h"
+#include "node/workers/entity/invocation.h"
 
 void rows_warning__set(struct entity *e, struct troupe_bytes text)
 {

@@ -12,7 +12,7 @@
 #include "node/ops/entity/purge.h"
 #include "node/ops/entity/replace.h"
 #include "node/plans/entity/planning.h"
-#include "node/workers/entity/errand.h"
+#include "node/workers/entity/invocation.h"
 
 static void tell_topic(struct entities *es, const struct entity *e, enum topic_method method)
 {
@@ -158,7 +158,7 @@ bool tables_in__start_judge(struct entities *es, struct entity *e, struct messag
 
 static bool awaits_worker(const struct entities *es, const struct entity *e)
 {
-    const struct worker_entity *a = errands__worker_entity(es, e);
+    const struct worker_entity *a = invocations__worker_entity(es, e);
     return a != NULL && a->reread != NULL;
 }
 
@@ -326,7 +326,7 @@ void tables_in__fail(struct entities *es, struct entity *e, bool unread, const c
 
 bool tables_in__takes_crash(struct entities *es, struct entity *e, const char *why)
 {
-    const struct worker_entity *a = errands__worker_entity(es, e);
+    const struct worker_entity *a = invocations__worker_entity(es, e);
     if (e->phase != ENTITY_LOADING && (a == NULL || a->todo == 0))
         return false;
     tables_in__fail(es, e, false, why);

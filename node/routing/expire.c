@@ -163,7 +163,7 @@ void request_expire(struct router *router, struct runtime_request *r)
         struct message *m = &r->calls[i];
         if (m->waiter != NULL && m->waiter->what == KEPT_FOR_INDEX)
             indexes_expire(router->indexes, m);
-        else if (!m->finished && !errands_expire_started(router->entities, m))
+        else if (!m->finished && !invocations_expire_started(router->entities, m))
             expire_call(router, m);
     }
     INVARIANT(r->pending == 1);

@@ -6,12 +6,12 @@
 
 #include "node/entities/run/results.h"
 #include "node/plans/entity/planning.h"
-#include "node/workers/entity/errand.h"
+#include "node/workers/entity/invocation.h"
 
 void attempt__set_worker(struct attempt *a, struct task_worker *tw)
 {
     if (a->worker != NULL) {
-        errands__forget_task_questions(a->queue->es, a);
+        invocations__forget_task_questions(a->queue->es, a);
         list_remove(&a->worker_link);
         a->worker->attempts_n--;
         a->worker->unsent_n -= a->phase < ATTEMPT_RUNNING;
@@ -101,7 +101,7 @@ static void leave_worker(struct attempt *a, enum attempt_phase next)
 }
 
 static void note_result(const struct attempt *a, struct rpc_error outcome,
-                        const struct errand_result *note)
+                        const struct invocation_result *note)
 {
     struct entities *es = a->queue->es;
     char trace[TRACE_BYTES];
@@ -124,7 +124,7 @@ void attempt__end(struct attempt *a, Troupe__Plans__TaskReport__End end, struct 
 }
 
 void attempt__end_with(struct attempt *a, Troupe__Plans__TaskReport__End end,
-                       struct rpc_error outcome, const struct errand_result *note)
+                       struct rpc_error outcome, const struct invocation_result *note)
 {
     INVARIANT(a->phase < ATTEMPT_ENDED);
     if (a->phase == ATTEMPT_RUNNING)

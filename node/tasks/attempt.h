@@ -82,7 +82,7 @@ void attempt__set_worker(struct attempt *a, struct task_worker *tw);
 void attempt__end(struct attempt *a, Troupe__Plans__TaskReport__End end, struct rpc_error outcome);
 /* Like attempt__end, with the worker's note on the error. */
 void attempt__end_with(struct attempt *a, Troupe__Plans__TaskReport__End end,
-                       struct rpc_error outcome, const struct errand_result *note);
+                       struct rpc_error outcome, const struct invocation_result *note);
 /* Cancels a running attempt at its worker, then ends it with an error. */
 void attempt__abort(struct attempt *a, Troupe__Plans__TaskReport__End end,
                     enum troupe_status status, const char *why);

@@ -4,7 +4,7 @@
 
 #include "node/entities/run/provenance.h"
 #include "node/tasks/attempt.h"
-#include "node/workers/entity/errand.h"
+#include "node/workers/entity/invocation.h"
 
 enum { RUN_FRAME_BYTES = 256 << 10 }; /* no attempt is added to a frame of this size */
 
@@ -34,7 +34,7 @@ bool protocol__describe(struct attempt *a, const struct plan_task *t)
     }
     json_text_put_literal(&json, "}");
     if (behalf_is_identified(a->behalf))
-        errands__put_caller(&json, a->behalf, true);
+        invocations__put_caller(&json, a->behalf, true);
     json_text_put_literal(&json, "]");
     bool whole = !json.is_full && task_set_bytes(&a->run, troupe_bytes(json.data, json.len));
     arena_reset(json.arena);
@@ -162,10 +162,10 @@ static bool read_checkpoint(const struct element *el)
 }
 
 /* Reads the optional cause and note into *end, and gives the attempt the note's span. */
-static bool read_end(const struct element *el, struct errand_result *end)
+static bool read_end(const struct element *el, struct invocation_result *end)
 {
     struct json_scan ahead = *el->s;
-    *end = (struct errand_result){0};
+    *end = (struct invocation_result){0};
     if (!json_scan_next(&ahead, ']'))
         return true;
     if (!json_scan_null(&ahead) && !json_scan_value(&ahead, &end->cause))
@@ -181,13 +181,13 @@ static bool read_end(const struct element *el, struct errand_result *end)
 static bool read_failure(const struct element *el, enum troupe_status status, bool still_runs)
 {
     struct troupe_bytes text;
-    struct errand_result end;
+    struct invocation_result end;
     if (!next_string(el, &text) || !read_end(el, &end))
         return false;
-    const struct refusal refusal = {.status = status,
-                                    .text = text,
-                                    .cause =
-                                        errands__given_cause(status, end.cause, false, el->arena)};
+    const struct refusal refusal = {
+        .status = status,
+        .text = text,
+        .cause = invocations__given_cause(status, end.cause, false, el->arena)};
     struct error_room room;
     struct rpc_error error = api__refusal(&refusal, &room);
     if (cause_code_is_valid(refusal.cause.code) && cause_data_is_valid(refusal.cause.data))
@@ -201,7 +201,7 @@ static bool read_failure(const struct element *el, enum troupe_status status, bo
 static bool read_finish(const struct element *el)
 {
     struct troupe_bytes name, result;
-    struct errand_result end;
+    struct invocation_result end;
     if (!next_string(el, &name))
         return false;
     el->attempt->group_max = 0; /* the process has survived the function */
@@ -246,7 +246,7 @@ static bool read_log(const struct element *el)
 
 static bool read_call(const struct element *el)
 {
-    return errands__task_asks(el->attempt->queue->es, el->attempt, el->question, el->s);
+    return invocations__task_asks(el->attempt->queue->es, el->attempt, el->question, el->s);
 }
 
 static struct attempt *find_running(const struct task_worker *tw, uint64_t number)

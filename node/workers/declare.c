@@ -1,8 +1,9 @@
 /* Admits workers, and decides which declaration of kinds is in effect for each program.
  *
  * The newest worker wins. Workers that have declared something else are superseded: they finish
- * their errands and get no more. They are not told to leave, because an external worker would be
- * restarted with its old code and win again. If the new code loses all its workers, they take over.
+ * their invocations and get no more. They are not told to leave, because an external worker would
+ * be restarted with its old code and win again. If the new code loses all its workers, they take
+ * over.
  *
  * Other threads read declarations without a lock, so a declaration that has been in effect is kept
  * until the node ends. A return to earlier code reuses its declaration. */

@@ -10,7 +10,7 @@
 
 enum {
     WORKER_PROTOCOL = 1,
-    WORKER_SLOTS = 128, /* default number of errands that a worker runs at once */
+    WORKER_SLOTS = 128, /* default number of invocations that a worker runs at once */
     WORKER_SLOTS_MAX = 4096,
     WORKER_TIMEOUT_MS = 10000, /* default timeout of a call */
     WORKER_TASK_SLOTS = 256,   /* default number of attempts that a task worker runs at once */
@@ -24,7 +24,7 @@ enum {
     WORKER_CODE_BYTES = 72, /* a longer code version is cut */
 };
 
-/* Callbacks other than method calls, in the order in which they appear in an errand. */
+/* Callbacks other than method calls, in the order in which they appear in an invocation. */
 enum worker_type {
     WORKER_UPGRADE,
     WORKER_JUDGE,

@@ -31,7 +31,7 @@ static bool read_strings(struct json_scan *s, struct arena *arena,
     return good && !s->failed;
 }
 
-bool worker_note_read(struct json_scan *s, struct arena *arena, struct errand_result *r)
+bool worker_note_read(struct json_scan *s, struct arena *arena, struct invocation_result *r)
 {
     const struct string_member note[] = {{"span", &r->span}, {0}};
     const struct string_member error[] = {{"class", &r->error_class},

@@ -1,7 +1,7 @@
 /* See results.h. */
 #include "node/workers/results.h"
 
-/* Nesting in the value of `done`: of an errand's list of results, and of a result's members. */
+/* Nesting in the value of `done`: of an invocation's list of results, and of a result's members. */
 enum { RESULTS_DEPTH = 2, MEMBER_DEPTH = 4 };
 
 enum troupe_status worker_error_named(struct troupe_bytes name)
@@ -13,7 +13,7 @@ enum troupe_status worker_error_named(struct troupe_bytes name)
     return TROUPE_UNKNOWN;
 }
 
-static bool read_status(struct json_scan *s, struct arena *arena, struct errand_result *r)
+static bool read_status(struct json_scan *s, struct arena *arena, struct invocation_result *r)
 {
     struct troupe_bytes name;
     if (!json_scan_next(s, ']') || !json_scan_string(s, arena, &name))
@@ -46,7 +46,7 @@ static bool read_value(struct json_scan *s, struct troupe_bytes *value)
     return json_scan_next(s, ']') && json_scan_value(s, value);
 }
 
-static bool read_worked(struct json_scan *s, struct errand_result *r)
+static bool read_worked(struct json_scan *s, struct invocation_result *r)
 {
     bool good = read_value(s, &r->reply) && json_scan_next(s, ']');
     if (good && !json_scan_null(s))
@@ -54,10 +54,10 @@ static bool read_worked(struct json_scan *s, struct errand_result *r)
     return good && read_value(s, &r->effects);
 }
 
-static bool read_result(struct json_scan *s, struct arena *arena, struct errand_result *r)
+static bool read_result(struct json_scan *s, struct arena *arena, struct invocation_result *r)
 {
     struct troupe_bytes what;
-    *r = (struct errand_result){.what = ERRAND_WORKED};
+    *r = (struct invocation_result){.what = INVOCATION_WORKED};
     bool good =
         json_scan_enter(s, '[') && json_scan_next(s, ']') && json_scan_string(s, arena, &what);
     if (!good)
@@ -68,17 +68,17 @@ static bool read_result(struct json_scan *s, struct arena *arena, struct errand_
             return !s->failed;
         good = good && json_scan_value(s, &r->index_rows);
     } else if (troupe_bytes_equal(what, troupe_bytes_of("batched"))) {
-        r->what = ERRAND_BATCHED;
+        r->what = INVOCATION_BATCHED;
         good = read_value(s, &r->reply) && read_value(s, &r->effects);
     } else if (troupe_bytes_equal(what, troupe_bytes_of("omitted"))) {
-        r->what = ERRAND_OMITTED;
+        r->what = INVOCATION_OMITTED;
     } else if (troupe_bytes_equal(what, troupe_bytes_of("denied"))) {
-        *r = (struct errand_result){
-            .what = ERRAND_REFUSED, .status = TROUPE_PERMISSION_DENIED, .denied = true};
+        *r = (struct invocation_result){
+            .what = INVOCATION_REFUSED, .status = TROUPE_PERMISSION_DENIED, .denied = true};
         good = json_scan_next(s, ']') && json_scan_string(s, arena, &r->text);
     } else {
         bool failed = troupe_bytes_equal(what, troupe_bytes_of("failed"));
-        r->what = failed ? ERRAND_FAILED : ERRAND_REFUSED;
+        r->what = failed ? INVOCATION_FAILED : INVOCATION_REFUSED;
         r->unfit = troupe_bytes_equal(what, troupe_bytes_of("unfit"));
         r->status = r->unfit ? TROUPE_INVALID_ARGUMENT : TROUPE_INTERNAL;
         good = failed || r->unfit ||
@@ -95,7 +95,7 @@ static bool read_result(struct json_scan *s, struct arena *arena, struct errand_
 
 /* Returns false at an invalid result; *n then counts the earlier ones. */
 static bool read_results(struct json_scan *s, struct arena *arena,
-                         struct errand_result all[ERRAND_CALLS_MAX + 1], uint32_t *n)
+                         struct invocation_result all[INVOCATION_CALLS_MAX + 1], uint32_t *n)
 {
     s->depth = MEMBER_DEPTH;
     if (!json_scan_enter(s, '['))
@@ -103,22 +103,22 @@ static bool read_results(struct json_scan *s, struct arena *arena,
     while (json_scan_next(s, ']')) {
         if (!read_result(s, arena, &all[*n]))
             return false;
-        if (all[*n].what == ERRAND_OMITTED && (*n == 0 || json_scan_next(s, ']')))
+        if (all[*n].what == INVOCATION_OMITTED && (*n == 0 || json_scan_next(s, ']')))
             return false;
-        if (all[*n].what == ERRAND_OMITTED) {
-            *n += *n < ERRAND_CALLS_MAX;
+        if (all[*n].what == INVOCATION_OMITTED) {
+            *n += *n < INVOCATION_CALLS_MAX;
             break;
         }
-        *n += *n < ERRAND_CALLS_MAX;
+        *n += *n < INVOCATION_CALLS_MAX;
     }
     return !s->failed;
 }
 
 /* Reads [[index, note], …]. A note for a missing result is ignored. */
-static bool read_notes(struct json_scan *s, struct arena *arena, struct errand_result *results,
+static bool read_notes(struct json_scan *s, struct arena *arena, struct invocation_result *results,
                        uint32_t n)
 {
-    struct errand_result ignored = {0};
+    struct invocation_result ignored = {0};
     uint64_t i;
     bool good = json_scan_enter(s, '[');
     while (good && json_scan_next(s, ']'))
@@ -129,10 +129,10 @@ static bool read_notes(struct json_scan *s, struct arena *arena, struct errand_r
     return good && !s->failed;
 }
 
-struct errand_answer *errand_answer_read(struct json_scan *s, struct arena *arena)
+struct invocation_answer *invocation_answer_read(struct json_scan *s, struct arena *arena)
 {
     const char *from = s->at;
-    struct errand_result all[ERRAND_CALLS_MAX + 1];
+    struct invocation_result all[INVOCATION_CALLS_MAX + 1];
     uint64_t number;
     uint32_t n = 0;
     if (!json_scan_enter(s, '[') || !json_scan_next(s, ']') || !json_scan_uint(s, &number) ||
@@ -145,32 +145,33 @@ struct errand_answer *errand_answer_read(struct json_scan *s, struct arena *aren
         *s = start;
         s->depth = RESULTS_DEPTH;
         json_scan_value(s, &skipped);
-        all[n] = (struct errand_result){
-            .what = ERRAND_FAILED,
+        all[n] = (struct invocation_result){
+            .what = INVOCATION_FAILED,
             .status = TROUPE_INTERNAL,
             .text = troupe_bytes_of("the worker returned an invalid result")};
-        n += n < ERRAND_CALLS_MAX;
+        n += n < INVOCATION_CALLS_MAX;
     }
     if (json_scan_next(s, ']') && (!read_notes(s, arena, all, n) || json_scan_next(s, ']')))
         return NULL;
-    struct errand_answer *answer = arena_alloc(arena, sizeof *answer + n * sizeof all[0]);
+    struct invocation_answer *answer = arena_alloc(arena, sizeof *answer + n * sizeof all[0]);
     if (answer == NULL || s->failed)
         return NULL;
-    *answer = (struct errand_answer){.number = number,
-                                     .text = troupe_bytes(from, (size_t)(s->at - from)),
-                                     .malformed = malformed,
-                                     .n = n};
+    *answer = (struct invocation_answer){.number = number,
+                                         .text = troupe_bytes(from, (size_t)(s->at - from)),
+                                         .malformed = malformed,
+                                         .n = n};
     memcpy(answer->results, all, n * sizeof all[0]);
     return answer;
 }
 
-bool errand_answers_read(struct json_scan *s, struct arena *arena, struct errand_answer **list)
+bool invocation_answers_read(struct json_scan *s, struct arena *arena,
+                             struct invocation_answer **list)
 {
     *list = NULL;
     if (!json_scan_enter(s, '['))
         return false;
     while (json_scan_next(s, ']')) {
-        if ((*list = errand_answer_read(s, arena)) == NULL)
+        if ((*list = invocation_answer_read(s, arena)) == NULL)
             return false;
         list = &(*list)->next;
     }

@@ -4,14 +4,14 @@
 
 #include "node/workers/workers.h"
 
-/* The result of one call of an errand. Strings point into the frame or the arena. */
-struct errand_result {
+/* The result of one call of an invocation. Strings point into the frame or the arena. */
+struct invocation_result {
     enum {
-        ERRAND_WORKED,
-        ERRAND_BATCHED, /* worked; a later result has `keep` and the state */
-        ERRAND_REFUSED,
-        ERRAND_FAILED,
-        ERRAND_OMITTED, /* the handler has run, but its result did not fit; always the last */
+        INVOCATION_WORKED,
+        INVOCATION_BATCHED, /* worked; a later result has `keep` and the state */
+        INVOCATION_REFUSED,
+        INVOCATION_FAILED,
+        INVOCATION_OMITTED, /* the handler has run, but its result did not fit; always the last */
     } what;
     enum troupe_outcome keep;
     struct troupe_bytes reply, state, effects; /* state.len 0: the result has no new state */
@@ -29,23 +29,24 @@ struct errand_result {
     struct troupe_bytes error_class, error_frame, error_stack, error_message;
 };
 
-/* The results of one errand. */
-struct errand_answer {
-    struct errand_answer *next;
+/* The results of one invocation. */
+struct invocation_answer {
+    struct invocation_answer *next;
     uint64_t number;
-    struct troupe_bytes text; /* the whole answer, for errand_answer_read */
+    struct troupe_bytes text; /* the whole answer, for invocation_answer_read */
     /* The last result was invalid, and stands as a failure: the worker would only repeat it. */
     bool malformed;
-    uint32_t n; /* at most ERRAND_CALLS_MAX */
-    struct errand_result results[];
+    uint32_t n; /* at most INVOCATION_CALLS_MAX */
+    struct invocation_result results[];
 };
 
 /* Reads one element of `done`. Returns NULL if it is not a numbered answer, or memory is short. */
-struct errand_answer *errand_answer_read(struct json_scan *s, struct arena *arena);
+struct invocation_answer *invocation_answer_read(struct json_scan *s, struct arena *arena);
 /* Reads the value of `done` into a list. Returns false if it is not a list of numbered answers. */
-bool errand_answers_read(struct json_scan *s, struct arena *arena, struct errand_answer **list);
+bool invocation_answers_read(struct json_scan *s, struct arena *arena,
+                             struct invocation_answer **list);
 /* Reads a note, or null, into the last members of the result. Returns false if it is malformed. */
-bool worker_note_read(struct json_scan *s, struct arena *arena, struct errand_result *r);
+bool worker_note_read(struct json_scan *s, struct arena *arena, struct invocation_result *r);
 /* Reads the rest of an item of `log`, after its number. Leaves the closing bracket. */
 bool worker_line_read(struct json_scan *s, struct arena *arena, struct application_line *line);
 /* Returns the error status with this name, or else TROUPE_UNKNOWN. */

@@ -2,8 +2,8 @@
  *
  * A handler that takes long without waiting for anything lets no other run, and nobody knows
  * whether it will ever return. Its worker tells, or is silent. It gets nothing more then, and keeps
- * the errands that it does not decline (answers.c). If no other worker takes errands, the driver is
- * asked for one.
+ * the invocations that it does not decline (answers.c). If no other worker takes invocations, the
+ * driver is asked for one.
  *
  * Time is counted in looks, since a node that has stood still itself has not looked. */
 #include "node/workers/workers_impl.h"
@@ -62,19 +62,19 @@ void workers__note_blocked(struct workers *ws, struct worker *w)
     workers__ping(ws, w);
 }
 
-struct errand *workers__holder(const struct worker *w)
+struct invocation *workers__holder(const struct worker *w)
 {
     if (w->held_n == 0 || w->holder != 0)
-        return w->held_n == 0 ? NULL : errands__find(w, w->holder);
+        return w->held_n == 0 ? NULL : invocations__find(w, w->holder);
     for (struct list *l = w->out.next; l != &w->out; l = l->next) {
-        struct errand *r = LIST_ENTRY(l, struct errand, link);
+        struct invocation *r = LIST_ENTRY(l, struct invocation, link);
         if (r->asks_n == 0)
             return r;
     }
     return NULL;
 }
 
-bool errand_is_running(const struct errand *r)
+bool invocation_is_running(const struct invocation *r)
 {
     return r->worker != NULL && (r->worker->held_n == 0 || workers__holder(r->worker) == r);
 }
@@ -96,10 +96,10 @@ static void look_for_holder(struct workers *ws, struct worker *w)
         workers__ping(ws, w);
 }
 
-/* Names the blocking handler once, if it delays other errands. */
+/* Names the blocking handler once, if it delays other invocations. */
 static void warn(struct workers *ws, struct worker *w)
 {
-    struct errand *holder = workers__holder(w);
+    struct invocation *holder = workers__holder(w);
     struct application_line line = {
         .level = RUNTIME_WARN,
         .text = troupe_bytes_of("a slow handler is blocking its worker, which delays other calls")};
@@ -116,7 +116,7 @@ static bool is_shut(const struct workers *ws, const struct worker *w)
     return !workers__serves(w) || w->held_n >= HELP_LOOKS || tests;
 }
 
-/* Asks for another worker if errands wait, or may be declined, and no worker takes them. */
+/* Asks for another worker if invocations wait, or may be declined, and no worker takes them. */
 static void relieve(struct workers *ws, struct worker_program *p)
 {
     struct worker *shut = NULL;
@@ -135,19 +135,19 @@ static void relieve(struct workers *ws, struct worker_program *p)
 
 /* ---- looking ---- */
 
-/* The worker has not kept the time of its oldest errand. */
-static void end_late(struct workers *ws, struct errand *r)
+/* The worker has not kept the time of its oldest invocation. */
+static void end_late(struct workers *ws, struct invocation *r)
 {
-    errands__cancel(ws, r);
+    invocations__cancel(ws, r);
     r->again = true;
     if (r->calls_n > 1) { /* which one it was will be seen */
         r->single_n = r->calls_n;
-        errand_ask(ws, r);
+        invocation_ask(ws, r);
         return;
     }
     r->single_n -= r->single_n > 0;
     r->again = false;
-    ws->owner.failed(ws->owner.owner, r, ERRAND_LATE);
+    ws->owner.failed(ws->owner.owner, r, INVOCATION_LATE);
 }
 
 /* Looks after one worker. It may be gone from its program then. */
@@ -156,7 +156,7 @@ static void look_after(struct workers *ws, struct worker *w)
     uint64_t now = ws->fx->now.mono_ns;
     uint64_t time_ns = ws->self->config.worker_timeout_ms * NS_PER_MS;
     bool is_idle = list_is_empty(&w->out);
-    struct errand *r = is_idle ? NULL : LIST_ENTRY(w->out.next, struct errand, link);
+    struct invocation *r = is_idle ? NULL : LIST_ENTRY(w->out.next, struct invocation, link);
     if (w->debugged) {
         w->first_ns = w->heard_ns = now;
         w->silent_n = w->quiet_n = w->held_n = w->holder = 0;

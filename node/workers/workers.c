@@ -1,4 +1,4 @@
-/* See workers.h. Here workers come, speak and go; errands.c sends them something to do. */
+/* See workers.h. Here workers come, speak and go; invocations.c sends them something to do. */
 #include "node/workers/workers_impl.h"
 
 #include <stdio.h>
@@ -48,7 +48,7 @@ bool worker_frame_fits(struct troupe_bytes frame)
            (frame.len <= WORKER_DONE_BYTES_MAX && worker_frame_is(frame, "done", &text));
 }
 
-/* Without memory the worker gets nothing: its errands are late then, and asked again. */
+/* Without memory the worker gets nothing: its invocations are late then, and asked again. */
 void workers__send(struct workers *ws, const struct worker *w, enum worker_frame_what what,
                    struct troupe_bytes bytes)
 {
@@ -109,9 +109,9 @@ static struct worker *meet(struct workers *ws, uint64_t id)
     return w;
 }
 
-/* The errand's worker has died, perhaps of it: then its calls are asked one at a time. Returns
+/* The invocation's worker has died, perhaps of it: then its calls are asked one at a time. Returns
  * whether that has been done, too, and it has died again. */
-static bool is_guilty(struct errand *r, uint8_t charge)
+static bool is_guilty(struct invocation *r, uint8_t charge)
 {
     r->again = r->suspect = true;
     if (charge > 0 && r->single_n == 0)
@@ -130,13 +130,13 @@ static void lose(struct workers *ws, struct worker *w)
     if (p == NULL)
         return;
     bool tests = w->suspects_n > 0 && !w->leaves;
-    const struct errand *holder = workers__holder(w);
-    const struct errand *deadly = holder != NULL ? holder : errands__on_trial(ws, w);
+    const struct invocation *holder = workers__holder(w);
+    const struct invocation *deadly = holder != NULL ? holder : invocations__on_trial(ws, w);
     struct list out;
     list_init(&out);
     while (!list_is_empty(&w->out)) {
-        struct errand *r = LIST_ENTRY(w->out.next, struct errand, link);
-        errands__drop(ws, r);
+        struct invocation *r = LIST_ENTRY(w->out.next, struct invocation, link);
+        invocations__drop(ws, r);
         list_push(&out, &r->link);
     }
     w->program = NULL;
@@ -148,14 +148,14 @@ static void lose(struct workers *ws, struct worker *w)
         workers__review_code(ws, p, w);
     struct list *node;
     while ((node = list_pop(&out)) != NULL) {
-        struct errand *r = LIST_ENTRY(node, struct errand, link);
+        struct invocation *r = LIST_ENTRY(node, struct invocation, link);
         p->again_n++;
         if (!is_guilty(r, r == deadly ? CHARGE_ALONE : tests ? CHARGE_OTHERS : 0)) {
-            errand_ask(ws, r);
+            invocation_ask(ws, r);
             continue;
         }
-        errands__forgive(r);
-        ws->owner.failed(ws->owner.owner, r, ERRAND_DEADLY);
+        invocations__forgive(r);
+        ws->owner.failed(ws->owner.owner, r, INVOCATION_DEADLY);
     }
 }
 
@@ -210,7 +210,7 @@ enum runtime_log_level worker_log_level(struct troupe_bytes name)
     return (enum runtime_log_level)i;
 }
 
-/* Lines of the log: [[errand, level, text, context], …]. A line can outlive its errand. */
+/* Lines of the log: [[invocation, level, text, context], …]. A line can outlive its invocation. */
 static bool read_log(struct workers *ws, struct worker *w, struct troupe_bytes text)
 {
     struct json_scan s = json_scan(text);
@@ -222,7 +222,7 @@ static bool read_log(struct workers *ws, struct worker *w, struct troupe_bytes t
         if (!json_scan_enter(&s, '[') || !json_scan_next(&s, ']') || !json_scan_uint(&s, &number) ||
             !worker_line_read(&s, &ws->arena, &line) || json_scan_next(&s, ']'))
             return false;
-        struct errand *r = line.entity.len > 0 ? NULL : errands__find(w, number);
+        struct invocation *r = line.entity.len > 0 ? NULL : invocations__find(w, number);
         if (r != NULL)
             ws->owner.says(ws->owner.owner, r, &line);
         else
@@ -231,26 +231,26 @@ static bool read_log(struct workers *ws, struct worker *w, struct troupe_bytes t
     return !s.failed;
 }
 
-/* Questions: [[number, errand, …], …]. */
+/* Questions: [[number, invocation, …], …]. */
 static bool read_calls(struct workers *ws, struct worker *w, struct troupe_bytes text,
                        bool are_reads)
 {
     struct json_scan s = json_scan(text);
     struct troupe_bytes rest;
-    uint64_t number, errand;
+    uint64_t number, invocation;
     if (!json_scan_enter(&s, '['))
         return false;
     while (json_scan_next(&s, ']')) {
         if (!json_scan_enter(&s, '[') || !json_scan_next(&s, ']') || !json_scan_uint(&s, &number) ||
-            !json_scan_next(&s, ']') || !json_scan_uint(&s, &errand))
+            !json_scan_next(&s, ']') || !json_scan_uint(&s, &invocation))
             return false;
-        struct errand *r = errands__find(w, errand);
+        struct invocation *r = invocations__find(w, invocation);
         if (r != NULL)
-            errands__note_question(r); /* first: the answer may come at once */
+            invocations__note_question(r); /* first: the answer may come at once */
         if (r != NULL &&
             !(are_reads ? ws->owner.reads : ws->owner.asks)(ws->owner.owner, r, number, &s))
             return false;
-        while (json_scan_next(&s, ']')) /* of a newer worker, or of an errand that is over */
+        while (json_scan_next(&s, ']')) /* of a newer worker, or of an invocation that is over */
             json_scan_value(&s, &rest);
     }
     return !s.failed;
@@ -284,9 +284,10 @@ static void answer(struct workers *ws, const struct worker *w, uint64_t number,
     arena_close(&arena);
 }
 
-void workers_answer(struct workers *ws, struct errand *r, uint64_t number, struct rpc_error outcome)
+void workers_answer(struct workers *ws, struct invocation *r, uint64_t number,
+                    struct rpc_error outcome)
 {
-    errands__note_answer(r);
+    invocations__note_answer(r);
     answer(ws, r->worker, number, outcome);
 }
 

@@ -719,7 +719,7 @@ static void run_delay_commits(struct run *r)
 
 static void run_repeat(struct run *r)
 {
-    uint64_t n = number_or(r, "the number of errands", 1);
+    uint64_t n = number_or(r, "the number of invocations", 1);
     if (!has_failed(r))
         r->w->p->remote->repeats = n;
 }

@@ -9,22 +9,22 @@
 
 #include "node/runtime/runtime_impl.h"
 #include "node/tasks/tasks_impl.h"
-#include "node/workers/entity/errand.h"
+#include "node/workers/entity/invocation.h"
 
-/* An errand's number tells which node's it is: the worker's number there, and 32 bits. */
+/* An invocation's number tells which node's it is: the worker's number there, and 32 bits. */
 enum { NUMBER_BITS = 32 };
 
-/* ---- errands that are out ---- */
+/* ---- invocations that are out ---- */
 
-static uint32_t node_of(const struct remote *r, uint64_t errand)
+static uint32_t node_of(const struct remote *r, uint64_t invocation)
 {
     uint32_t n = 0;
-    while (n < TESTCLUSTER_NODES_MAX && (r->ids[n] == 0 || r->ids[n] != errand >> NUMBER_BITS))
+    while (n < TESTCLUSTER_NODES_MAX && (r->ids[n] == 0 || r->ids[n] != invocation >> NUMBER_BITS))
         n++;
     return n;
 }
 
-static struct remote_errand *note_out(struct remote *r, uint64_t worker, uint64_t errand)
+static struct remote_invocation *note_out(struct remote *r, uint64_t worker, uint64_t invocation)
 {
     if (r->out_n == r->out_cap) {
         r->out_cap = r->out_cap == 0 ? 64 : r->out_cap * 2;
@@ -32,30 +32,30 @@ static struct remote_errand *note_out(struct remote *r, uint64_t worker, uint64_
         if (r->out == NULL)
             world__misuse("out of memory");
     }
-    struct remote_errand *e = &r->out[r->out_n++];
-    *e = (struct remote_errand){.number = errand, .worker = worker};
+    struct remote_invocation *e = &r->out[r->out_n++];
+    *e = (struct remote_invocation){.number = invocation, .worker = worker};
     return e;
 }
 
-static struct remote_errand *find_out(const struct remote *r, uint64_t errand)
+static struct remote_invocation *find_out(const struct remote *r, uint64_t invocation)
 {
     for (size_t i = 0; i < r->out_n; i++) {
-        if (r->out[i].number == errand)
+        if (r->out[i].number == invocation)
             return &r->out[i];
     }
     return NULL;
 }
 
-static void note_back(struct remote *r, struct remote_errand *e)
+static void note_back(struct remote *r, struct remote_invocation *e)
 {
     r->dropped_n -= e->dropped;
     free(e->repeat);
     *e = r->out[--r->out_n];
 }
 
-/* ---- errands that are asked twice ---- */
+/* ---- invocations that are asked twice ---- */
 
-enum { KIND_AT = 1, AGAIN_AT = 5, CALLS_AT = 6 }; /* in an errand */
+enum { KIND_AT = 1, AGAIN_AT = 5, CALLS_AT = 6 }; /* in an invocation */
 
 /* Returns an element of a JSON list, or no bytes. */
 static struct troupe_bytes element(struct troupe_bytes list, int at)
@@ -75,11 +75,11 @@ static bool is_name(struct troupe_bytes value, const char *name)
            troupe_bytes_equal(troupe_bytes(value.data + 1, value.len - 2), troupe_bytes_of(name));
 }
 
-/* Returns whether the errand is a call of a repeatable method, which the node sends alone. */
-static bool is_repeatable(const struct remote *r, struct troupe_bytes errand)
+/* Returns whether the invocation is a call of a repeatable method, which the node sends alone. */
+static bool is_repeatable(const struct remote *r, struct troupe_bytes invocation)
 {
-    struct troupe_bytes kind = element(errand, KIND_AT),
-                        call = element(element(errand, CALLS_AT), 0);
+    struct troupe_bytes kind = element(invocation, KIND_AT),
+                        call = element(element(invocation, CALLS_AT), 0);
     struct troupe_bytes method = element(call, 1);
     if (!is_name(element(call, 0), "call"))
         return false;
@@ -92,10 +92,11 @@ static bool is_repeatable(const struct remote *r, struct troupe_bytes errand)
     return false;
 }
 
-/* Returns how many hooks load the entity before the errand's first call; 0 if it has no call. */
-static int count_hooks(struct troupe_bytes errand)
+/* Returns how many hooks load the entity before the invocation's first call; 0 if it has no call.
+ */
+static int count_hooks(struct troupe_bytes invocation)
 {
-    struct troupe_bytes calls = element(errand, CALLS_AT);
+    struct troupe_bytes calls = element(invocation, CALLS_AT);
     for (int n = 0;; n++) {
         struct troupe_bytes type = element(element(calls, n), 0);
         if (!is_name(type, "upgrade") && !is_name(type, "start"))
@@ -109,30 +110,31 @@ static bool has_failed(struct troupe_bytes answer)
     return is_name(what, "refused") || is_name(what, "failed") || is_name(what, "unfit");
 }
 
-/* Returns the message that asks an errand again, on the heap: `again` is true there. */
-static char *write_repeat(struct troupe_bytes errand)
+/* Returns the message that asks an invocation again, on the heap: `again` is true there. */
+static char *write_repeat(struct troupe_bytes invocation)
 {
-    struct troupe_bytes again = element(errand, AGAIN_AT);
+    struct troupe_bytes again = element(invocation, AGAIN_AT);
     char *text;
-    int before = (int)(again.data - errand.data), len = (int)(errand.len - again.len) - before;
-    if (asprintf(&text, "{\"do\":[%.*strue%.*s]}", before, (const char *)errand.data, len,
+    int before = (int)(again.data - invocation.data),
+        len = (int)(invocation.len - again.len) - before;
+    if (asprintf(&text, "{\"do\":[%.*strue%.*s]}", before, (const char *)invocation.data, len,
                  (const char *)again.data + again.len) < 0)
         world__misuse("out of memory");
     return text;
 }
 
-/* Returns whether the answer to an errand counts. The first one to an errand that is asked twice
- * does not. */
-static bool take_answer(struct remote *r, uint64_t errand, struct troupe_bytes answer)
+/* Returns whether the answer to an invocation counts. The first one to an invocation that is asked
+ * twice does not. */
+static bool take_answer(struct remote *r, uint64_t invocation, struct troupe_bytes answer)
 {
-    struct remote_errand *e = find_out(r, errand);
+    struct remote_invocation *e = find_out(r, invocation);
     if (e == NULL || e->dropped)
         return false;
     if (e->repeat == NULL || (e->is_batch && has_failed(answer))) {
         note_back(r, e);
         return true;
     }
-    /* A hook has ended the errand, so the call that is to run twice comes in the next one. */
+    /* A hook has ended the invocation, so the call that is to run twice comes in the next one. */
     if (e->hooks_n > 0 && !has_failed(answer) && element(element(answer, 1), e->hooks_n).len == 0)
         r->repeats++;
     e->dropped = true;
@@ -144,7 +146,7 @@ static bool take_answer(struct remote *r, uint64_t errand, struct troupe_bytes a
 static char *next_repeat(struct remote *r)
 {
     for (size_t i = 0; r->dropped_n > 0 && i < r->out_n; i++) {
-        struct remote_errand *e = &r->out[i];
+        struct remote_invocation *e = &r->out[i];
         if (!e->dropped)
             continue;
         char *text = e->repeat;
@@ -158,7 +160,8 @@ static char *next_repeat(struct remote *r)
 
 /* ---- what the worker says ---- */
 
-/* Hands each element of a message to the node whose errand it names, as element `at` of its own. */
+/* Hands each element of a message to the node whose invocation it names, as element `at` of its
+ * own. */
 static bool hand_on(struct world *w, struct troupe_bytes name, struct troupe_bytes all, int at)
 {
     struct remote *r = w->p->remote;
@@ -169,19 +172,19 @@ static bool hand_on(struct world *w, struct troupe_bytes name, struct troupe_byt
     while (json_scan_next(&s, ']') && json_scan_value(&s, &one)) {
         struct json_scan in = json_scan(one);
         struct arena arena;
-        uint64_t errand;
+        uint64_t invocation;
         bool good = json_scan_enter(&in, '[');
         for (int i = 0; good && i < at; i++)
             good = json_scan_next(&in, ']') && json_scan_value(&in, &skipped);
-        if (!good || !json_scan_next(&in, ']') || !json_scan_uint(&in, &errand))
+        if (!good || !json_scan_next(&in, ']') || !json_scan_uint(&in, &invocation))
             return false;
-        const struct remote_errand *e = find_out(r, errand);
+        const struct remote_invocation *e = find_out(r, invocation);
         if (e == NULL)
             continue;
         uint64_t worker = e->worker;
         bool ends = troupe_bytes_equal(
             name, troupe_bytes_of(world__is_task_worker(worker) ? "finish" : "done"));
-        if (ends && !take_answer(r, errand, one))
+        if (ends && !take_answer(r, invocation, one))
             continue;
         arena_init(&arena, 0, 0);
         struct json_text t = {.arena = &arena};
@@ -190,7 +193,7 @@ static bool hand_on(struct world *w, struct troupe_bytes name, struct troupe_byt
         json_text_put_literal(&t, "\":[");
         json_text_put(&t, (const char *)one.data, one.len);
         json_text_put_literal(&t, "]}");
-        world__hear(w, node_of(r, errand), worker, troupe_bytes(t.data, t.len));
+        world__hear(w, node_of(r, invocation), worker, troupe_bytes(t.data, t.len));
         arena_close(&arena);
     }
     return !s.failed;
@@ -293,7 +296,7 @@ uint64_t remote__next_ns(const struct world *w)
                                      : now->mono_ns + (r->due_ms - now->wall_ms) * TESTCLUSTER_MS;
 }
 
-bool remote__has_errands(const struct world *w)
+bool remote__has_invocations(const struct world *w)
 {
     const struct remote *r = w->p->remote;
     for (size_t i = 0; r != NULL && i < r->out_n; i++) {
@@ -303,20 +306,20 @@ bool remote__has_errands(const struct world *w)
     return false;
 }
 
-/* Opens the errands of a `do`, or the attempts of a `run`. */
-static void note_errands(struct remote *r, uint64_t worker, struct troupe_bytes all)
+/* Opens the invocations of a `do`, or the attempts of a `run`. */
+static void note_invocations(struct remote *r, uint64_t worker, struct troupe_bytes all)
 {
     struct json_scan s = json_scan(all);
     struct troupe_bytes one;
     json_scan_enter(&s, '[');
     while (json_scan_next(&s, ']') && json_scan_value(&s, &one)) {
         struct json_scan in = json_scan(one);
-        uint64_t errand = 0;
+        uint64_t invocation = 0;
         json_scan_enter(&in, '[');
         json_scan_next(&in, ']');
-        json_scan_uint(&in, &errand);
+        json_scan_uint(&in, &invocation);
         bool repeats = r->repeats > 0 && !world__is_task_worker(worker);
-        struct remote_errand *e = note_out(r, worker, errand);
+        struct remote_invocation *e = note_out(r, worker, invocation);
         e->is_batch = !repeats && !world__is_task_worker(worker) && is_repeatable(r, one);
         e->repeat = repeats || e->is_batch ? write_repeat(one) : NULL;
         e->hooks_n = repeats ? count_hooks(one) : 0;
@@ -324,20 +327,20 @@ static void note_errands(struct remote *r, uint64_t worker, struct troupe_bytes 
     }
 }
 
-/* Returns the message that closes an errand or an attempt without an answer. */
+/* Returns the message that closes an invocation or an attempt without an answer. */
 static const char *closing_message(const struct world *w, bool for_tasks)
 {
     return for_tasks && world__tasks_finish(w) ? "exit" : "cancel";
 }
 
-/* Forgets the errands or attempts that a closing message lists. */
-static void forget_errands(struct remote *r, struct troupe_bytes all)
+/* Forgets the invocations or attempts that a closing message lists. */
+static void forget_invocations(struct remote *r, struct troupe_bytes all)
 {
     struct json_scan s = json_scan(all);
-    uint64_t errand;
+    uint64_t invocation;
     json_scan_enter(&s, '[');
-    while (json_scan_next(&s, ']') && json_scan_uint(&s, &errand)) {
-        struct remote_errand *e = find_out(r, errand);
+    while (json_scan_next(&s, ']') && json_scan_uint(&s, &invocation)) {
+        struct remote_invocation *e = find_out(r, invocation);
         if (e != NULL)
             note_back(r, e);
     }
@@ -371,9 +374,9 @@ void remote__forward(struct world *w, const struct worker_frame *f)
     if (runs || (r->waits && r->out_n > 0 && r->told_ms != w->p->t.now.wall_ms))
         remote__wake(w);
     if (runs || worker_frame_is(frame, "do", &text))
-        note_errands(r, f->worker, text);
+        note_invocations(r, f->worker, text);
     else if (worker_frame_is(frame, closing_message(w, world__is_task_worker(f->worker)), &text))
-        forget_errands(r, text);
+        forget_invocations(r, text);
     say_to(w, world__is_task_worker(f->worker), frame);
 }
 
@@ -392,7 +395,7 @@ bool remote_sync_tasks(struct world *w)
 
 /* ---- nodes ---- */
 
-/* Cancels the open attempts or errands of node n. */
+/* Cancels the open attempts or invocations of node n. */
 static void cancel_all(struct world *w, uint32_t n, bool for_tasks)
 {
     struct remote *r = w->p->remote;
@@ -403,7 +406,7 @@ static void cancel_all(struct world *w, uint32_t n, bool for_tasks)
     json_text_put_literal(&t, closing_message(w, for_tasks));
     json_text_put_literal(&t, "\":[");
     for (size_t i = r->out_n; i-- > 0;) {
-        struct remote_errand *e = &r->out[i];
+        struct remote_invocation *e = &r->out[i];
         if (node_of(r, e->number) != n || world__is_task_worker(e->worker) != for_tasks)
             continue;
         json_text_put_literal(&t, lost++ == 0 ? "" : ",");
@@ -449,10 +452,10 @@ static bool is_same(struct troupe_bytes a, struct troupe_bytes b)
 
 /* Tells what the worker says of a call, and does not do, as checks.c does it of callbacks here. */
 static void check_result(struct troupe_ctx *ctx, const struct worker_entity *a,
-                         const struct errand_result *r, const char *what, bool reads)
+                         const struct invocation_result *r, const char *what, bool reads)
 {
     const struct witness *by = ctx->es->watch->data;
-    if (r->what != ERRAND_WORKED || r->state.len == 0 || is_same(a->state, r->state))
+    if (r->what != INVOCATION_WORKED || r->state.len == 0 || is_same(a->state, r->state))
         return;
     if (r->keep == TROUPE_UNCHANGED)
         world__mistake(
@@ -471,7 +474,7 @@ static enum troupe_outcome call(struct troupe_ctx *ctx, void *state, size_t meth
     const struct troupe_method *m = &ctx->kind->def->methods[method];
     if (a->result != NULL)
         check_result(ctx, a, a->result, m->name, (m->flags & TROUPE_METHOD_READ) != 0);
-    return errand_callbacks.call(ctx, state, method, payload);
+    return invocation_callbacks.call(ctx, state, method, payload);
 }
 
 static enum troupe_outcome info(struct troupe_ctx *ctx, void *state, const struct troupe_info *i)
@@ -493,7 +496,7 @@ static enum troupe_outcome info(struct troupe_ctx *ctx, void *state, const struc
                        i->type == TROUPE_INFO_SENT ? ": define onGivenUp or on_given_up" : "");
     else if (a->result != NULL)
         check_result(ctx, a, a->result, i->name, false);
-    return errand_callbacks.info(ctx, state, i);
+    return invocation_callbacks.info(ctx, state, i);
 }
 
 /* ---- life ---- */
@@ -520,7 +523,7 @@ static int try_kinds(const struct program *program, char *why)
 int remote_open(struct remote *r, struct frames *frames, struct troupe_bytes hello,
                 const struct world_start *start, struct world **w, char why[WORKER_WHY_BYTES])
 {
-    struct troupe_kind callbacks = errand_callbacks;
+    struct troupe_kind callbacks = invocation_callbacks;
     struct troupe_bytes text;
     *r = (struct remote){.frames = frames, .due_ms = UINT64_MAX};
     arena_init(&r->arena, 0, 0);

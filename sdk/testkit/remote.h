@@ -19,9 +19,9 @@
  *   `finish`, `call` and `log`, and ignores those of closed attempts.
  * - If the hello has `finishes`, an attempt stays open after `cancel`, until its `finish`. The
  * world sends `exit` in place of ending a process: the test aborts and closes the listed attempts.
- * - An attempt never has the number of another attempt or of an errand.
+ * - An attempt never has the number of another attempt or of an invocation.
  *
- * Time. An errand is *open* from `do` until `done` or `cancel`, and an attempt from `run` until
+ * Time. An invocation is *open* from `do` until `done` or `cancel`, and an attempt from `run` until
  * `finish` or `cancel`. After each `do`, `answer`, `cancel`, `wake` or `task` frame, virtual time
  * stands still until nothing is open, or until the test sends `idle`. If nothing is open, the test
  * must not send `idle`. These two messages are never wrapped, and cover both connections:
@@ -38,8 +38,8 @@
 #include "sdk/testkit/frames.h"
 #include "sdk/testkit/world_impl.h"
 
-/* An open errand or attempt. */
-struct remote_errand {
+/* An open invocation or attempt. */
+struct remote_invocation {
     uint64_t number;
     uint64_t worker; /* the worker's id at the node */
     char *repeat;    /* asks it once more; NULL: the next answer counts */
@@ -57,11 +57,11 @@ struct remote {
     bool welcomed;
     bool has_task_news; /* the test has sent a task frame since remote_sync_tasks */
 
-    struct remote_errand *out;
+    struct remote_invocation *out;
     size_t out_n, out_cap;
     size_t dropped_n; /* of them */
-    uint64_t repeats; /* so many of the next errands are asked twice */
-    bool waits;       /* the worker's errands do, for a time to come */
+    uint64_t repeats; /* so many of the next invocations are asked twice */
+    bool waits;       /* the worker's invocations do, for a time to come */
     uint64_t due_ms;  /* the end of that, at the latest */
     uint64_t told_ms; /* the time that it was told last, if it waits */
 };

@@ -15,7 +15,7 @@ enum {
     LEAP_MIN_MS = 5000,
     LEAP_MAX_MS = WORLD_GRACE_MS / 2,
     LEAP_EARLY_MS = 2000, /* for a node to look around before the next plan is due */
-    /* A timer that is due now fires at the wheel's next tick. Workers get their next errands
+    /* A timer that is due now fires at the wheel's next tick. Workers get their next invocations
        sooner. */
     AT_ONCE_NS = 1 << WHEEL_TICK_SHIFT,
     REST_MS = 10000,
@@ -38,7 +38,7 @@ static bool is_work(const struct testcluster_event *e)
 static bool has_transactions(const struct world *w, const struct runtime *rt)
 {
     return transactions_are_busy(&rt->transactions) && w->p->t.saves_fail == 0 &&
-           !remote__has_errands(w);
+           !remote__has_invocations(w);
 }
 
 /* Returns whether something goes on that has begun; late messages and timers have not. */

@@ -415,7 +415,7 @@ void remote__forward(struct world *w, const struct worker_frame *f);
 /* When the worker goes on by itself; UINT64_MAX: it does not wait for a time. */
 uint64_t remote__next_ns(const struct world *w);
 /* Returns whether a handler is waiting in the worker. */
-bool remote__has_errands(const struct world *w);
+bool remote__has_invocations(const struct world *w);
 /* Lets the worker go on at the present time. */
 void remote__wake(struct world *w);
 

@@ -143,7 +143,7 @@ ROWS = {
     "Worker commands per node": "POOL_COMMANDS_MAX",
     "Worker processes started by a node": "POOL_CHILDREN_MAX",
     "Worker frame": "WORKER_FRAME_BYTES_MAX WORKER_DONE_BYTES_MAX",
-    "Batching": "ERRAND_CALLS_MAX FRAME_ERRANDS_MAX",
+    "Batching": "INVOCATION_CALLS_MAX FRAME_INVOCATIONS_MAX",
     "`ask` request in Python": "QUESTION_BYTES_MAX",
     "JSON nesting": "JSON_CALLER_DEPTH_MAX sdk/python:DEPTH_MAX JSON_SCAN_DEPTH_MAX",
     "Digits of an integer": "sdk/typescript:DIGITS_MAX _KEY_DIGITS_MAX",

@@ -11,17 +11,17 @@ foreach(wrapped dedup_add dedup_look dedup_write entity__crash partition_drop en
     sending__flush sending__gives_up gate__post plans_note
     events__restart source__attach losses__add partition_drop_moved entity__start
     record_write trail_put trail__flush trail__make versions__lose
-    interface_lists_parameters mixed_judge_unfit errands__take_code
+    interface_lists_parameters mixed_judge_unfit invocations__take_code
     attempt__reserve plans_wake task_output_truncate tasks__conclude tasks__untrack tasks_take_replies
     stored_entries_save collections_add collections_write collections_undo
     page_add entries__gap entities_failed_over losses__reverted trail__saved
     cache_read cache_update collections_roll_back collections_reveal entity__forget_state entries__forget caching__touch
     cluster_may_write doubt__begin lock_take_row lock_take_old_row lock_roll_back batch__seal batch__review
-    errands__answered plans__new_send
+    invocations__answered plans__new_send
     archive_finish archive_write
     aside_add conflicts__find remote__prepare dedup_trial__end undo__effects savepoint__merge
-    savepoint_restore errands__classes_of
-    errands__same_caller relay_ask tasks__renew_locked plans_roll_back
+    savepoint_restore invocations__classes_of
+    invocations__same_caller relay_ask tasks__renew_locked plans_roll_back
     plans_look receiving__knows plans_hold_sends plans_write_entries system__read planning__conclude
     access_take_replies access_time_of cache__entry cache__store_roles cache__store_rules fetch__probe
     stored_indexes_stage index_log_stage indexing__restore indexing__compose job__step live__outdate_tag

@@ -284,11 +284,11 @@ static void print_story(const struct world *w, uint64_t seed)
            s->failovers, s->strays, s->behind, s->reported_losses, s->commits_lost, s->overlaps,
            s->calm_ms);
     if (group_is_on(w, GROUP_WORKERS))
-        printf("           workers: %" PRIu64 " errands, %" PRIu64 " batches, %" PRIu64
+        printf("           workers: %" PRIu64 " invocations, %" PRIu64 " batches, %" PRIu64
                " faults, %" PRIu64 " questions, %" PRIu64 " deferred replies, %" PRIu64
                " events, %" PRIu64 " after a gap\n",
-               s->errands, s->worker_batches, s->worker_faults, s->questions, s->tickets, s->heard,
-               s->gaps);
+               s->invocations, s->worker_batches, s->worker_faults, s->questions, s->tickets,
+               s->heard, s->gaps);
     if (group_is_on(w, GROUP_RELEASES))
         printf("           releases: %" PRIu64 " completed, %" PRIu64 " rollbacks, %" PRIu64
                " refused, %" PRIu64 " jobs\n",

@@ -304,7 +304,7 @@ struct world_stats {
     uint64_t purged;
     uint64_t partial_renewals, roster_resets; /* answers that omit a row; wrong digests */
     uint64_t excused[EXCUSES], synchronous_failovers;
-    uint64_t errands, worker_batches, questions, worker_faults;
+    uint64_t invocations, worker_batches, questions, worker_faults;
     uint64_t releases, rollbacks, releases_refused, jobs;
     uint64_t tasks, task_attempts, task_resumes, task_results, task_calls, task_items;
     uint64_t schedule_turns, presence_lists;

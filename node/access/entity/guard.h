@@ -4,7 +4,7 @@
 #define TROUPE_NODE_ACCESS_ENTITY_GUARD_H
 
 #include "node/access/access.h"
-#include "node/workers/entity/errand.h"
+#include "node/workers/entity/invocation.h"
 
 /* The node's state (es->guard). */
 struct guard {

@@ -67,7 +67,7 @@ struct troupe_bytes roles__callers_json(const struct message *m, struct arena *a
     const Troupe__Peer__RolesRequest *request = read_request(m, arena);
     struct json_text t = {.arena = arena};
     for (size_t i = 0; request != NULL && i < request->n_callers; i++)
-        errands__put_caller(&t, caller_at(request, i), false);
+        invocations__put_caller(&t, caller_at(request, i), false);
     json_text_put_literal(&t, "]");
     if (t.is_full || t.len == 1)
         return troupe_bytes_of("[]");
@@ -116,14 +116,14 @@ bool roles__read_list(struct json_scan *s, struct arena *arena, char list[ROLE_L
 }
 
 /* Reads a worker's reply: the parent's id, and then the roles of each caller. */
-static bool read_result(const struct worker_entity *a, const struct errand_result *result,
+static bool read_result(const struct worker_entity *a, const struct invocation_result *result,
                         size_t callers_n, Troupe__Peer__Roles *reply)
 {
     struct arena *arena = &a->es->scratch;
     struct json_scan s = json_scan(result->reply);
     struct troupe_bytes parent = {0};
     char list[ROLE_LIST_BYTES];
-    bool is_valid = result->what == ERRAND_WORKED && json_scan_enter(&s, '[') &&
+    bool is_valid = result->what == INVOCATION_WORKED && json_scan_enter(&s, '[') &&
                     json_scan_next(&s, ']') && json_scan_string(&s, arena, &parent);
     if (parent.len > NAME_ID_BYTES_MAX)
         parent.len = 0;
@@ -138,7 +138,7 @@ static bool read_result(const struct worker_entity *a, const struct errand_resul
 }
 
 static int answer(struct troupe_ctx *ctx, struct worker_entity *a,
-                  const struct errand_result *result)
+                  const struct invocation_result *result)
 {
     struct arena *arena = &ctx->es->scratch;
     const Troupe__Peer__RolesRequest *request = read_request(ctx->m, arena);
@@ -167,14 +167,14 @@ static int answer(struct troupe_ctx *ctx, struct worker_entity *a,
 
 void roles__run(struct troupe_ctx *ctx)
 {
-    struct worker_entity *a = errands__worker_entity(ctx->es, ctx->e);
-    const struct errand_result *result = a == NULL ? NULL : a->result;
+    struct worker_entity *a = invocations__worker_entity(ctx->es, ctx->e);
+    const struct invocation_result *result = a == NULL ? NULL : a->result;
     if (a != NULL)
         a->result = NULL;
     breaker__not_tried(ctx->es, ctx->e);
     ctx->result = result;
     if (result != NULL)
-        errands__note_caught(ctx, result);
+        invocations__note_caught(ctx, result);
     int outcome = answer(ctx, a, result);
     results__note_any(ctx, outcome);
     handler__conclude(ctx, outcome);

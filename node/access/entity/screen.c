@@ -129,7 +129,7 @@ bool guard__refuses(struct entities *es, struct message *m)
 
 int guard__deny(struct troupe_ctx *ctx, struct message *m, struct troupe_bytes payload)
 {
-    struct worker_entity *a = errands__worker_entity(ctx->es, ctx->e);
+    struct worker_entity *a = invocations__worker_entity(ctx->es, ctx->e);
     char text[ERROR_TEXT_BYTES];
     (void)payload;
     if (a != NULL && !method_is_built_in(m->method))

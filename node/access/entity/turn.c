@@ -116,8 +116,8 @@ static enum guard_step check_denied(struct troupe_ctx *ctx, struct worker_entity
     struct message *m = ctx->m;
     const char *why;
     m->starts_n -= m->starts_n > 0; /* the handler has not run */
-    m->errand = 0;
-    errands__note_caught(ctx, a->result);
+    m->invocation = 0;
+    invocations__note_caught(ctx, a->result);
     if (name_check_id(a->result->text, &why) != 0)
         return GUARD_DENY;
     enum rule_verdict by_name = guard__screen(ctx->es, ctx->e, m);
@@ -180,7 +180,8 @@ static enum guard_step check(struct troupe_ctx *ctx, struct worker_entity *a)
     bool goes_to_worker = a != NULL && !method_is_built_in(m->method);
     if (goes_to_worker && a->result != NULL)
         return a->result->denied ? check_denied(ctx, a) : GUARD_RUN;
-    if (goes_to_worker && !errands__may_run(ctx->es, m)) /* errands__turn_away has the reason */
+    if (goes_to_worker &&
+        !invocations__may_run(ctx->es, m)) /* invocations__turn_away has the reason */
         return GUARD_RUN;
     enum rule_verdict verdict = guard__screen(ctx->es, ctx->e, m);
     if (verdict != RULE_NEEDS_ROLES)
@@ -193,7 +194,7 @@ static enum guard_step check(struct troupe_ctx *ctx, struct worker_entity *a)
 /* Returns an admitted message to the mailbox if a delayed `start` has to run first. */
 static enum guard_step after_start(struct troupe_ctx *ctx, enum guard_step step)
 {
-    const struct worker_entity *a = errands__worker_entity(ctx->es, ctx->e);
+    const struct worker_entity *a = invocations__worker_entity(ctx->es, ctx->e);
     if (step != GUARD_RUN || a == NULL || !awaits_start(a))
         return step;
     handler__conclude(ctx, OUTCOME_NEEDS_WORKER);
@@ -202,7 +203,7 @@ static enum guard_step after_start(struct troupe_ctx *ctx, enum guard_step step)
 
 enum guard_step guard__check(struct troupe_ctx *ctx)
 {
-    struct worker_entity *a = errands__worker_entity(ctx->es, ctx->e);
+    struct worker_entity *a = invocations__worker_entity(ctx->es, ctx->e);
     const struct message *m = ctx->m;
     struct participant *p = message_participant(m);
     if (p != NULL && p->is_direct && (m->access & ACCESS_BYPASS) == 0 &&

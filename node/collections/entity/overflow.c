@@ -4,7 +4,7 @@
 #include "node/collections/entity/system.h"
 #include "node/entities/dedup/archive_impl.h"
 #include "node/maps/tables_in.h"
-#include "node/workers/entity/errand.h"
+#include "node/workers/entity/invocation.h"
 
 /* Each record repeats the unsaved chunks, so an entity with more of them is saved at once. */
 enum { EARLY_BYTES = 2 << 10 };
@@ -22,7 +22,7 @@ static bool is_unread(const struct entity *e)
 /* Returns whether a transaction, a savepoint or a batch relies on the archive as it is. */
 static bool is_frozen(const struct entities *es, const struct entity *e)
 {
-    const struct worker_entity *a = es->errands->running;
+    const struct worker_entity *a = es->invocations->running;
     const struct archive *archive = e->dedup->archive;
     return e->undecided || (archive != NULL && (archive->is_unread || archive->windows_n > 1)) ||
            (a != NULL && a->e == e && a->in_batch);

@@ -43,7 +43,7 @@ static struct deferred *own(const struct troupe_ctx *ctx)
 /* Never drawn again: one that was kept for too long is known as such. */
 static uint64_t draw_number(const struct troupe_ctx *ctx)
 {
-    uint64_t number = errands__deferred_number(ctx);
+    uint64_t number = invocations__deferred_number(ctx);
     if (number == 0)
         number = effects_random(ctx->es->fx);
     return number == 0 ? 1 : number;

@@ -57,7 +57,8 @@ struct state_format {
     uint32_t (*saved_bytes)(const struct entity *e);
     /* Returns the entity to the savepoint's state. After an error, the entity must crash. */
     int (*restore)(const struct savepoint *s, struct troupe_ctx *ctx);
-    /* Returns whether run_offer can decide now. If not, the entity's next errand asks a worker. */
+    /* Returns whether run_offer can decide now. If not, the entity's next invocation asks a worker.
+     */
     bool (*knows_offer)(struct entities *es, struct entity *e, const struct offer *o);
     /* Runs the kind's callbacks on an offer, and installs the result if o->keeps. Returns false if
      * the offer is refused; ctx->status and ctx->text then say why. */

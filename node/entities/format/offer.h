@@ -18,10 +18,10 @@ struct offer {
     bool wants_read;            /* set `read` even with `keeps` */
     /* Replaces all collections before the kind runs. NULL: they stay. */
     const struct imported_entries *entries;
-    const char *bounds; /* with `entries`: the bounds of their logs, as an errand has them */
+    const char *bounds; /* with `entries`: the bounds of their logs, as an invocation has them */
     /* For a worker: the request of its `judge`, with the entries to validate. May be empty. */
     struct troupe_bytes judged;
-    bool only_judges; /* for errands__judge: the kind's hooks do not run */
+    bool only_judges; /* for invocations__judge: the kind's hooks do not run */
 
     /* Output without `keeps`: import_entries__digest after the kind has run. */
     uint64_t digest;

@@ -124,7 +124,7 @@ void entity__start(struct entities *es, struct entity *e, const struct store_row
             gate__post(es, e, LIST_ENTRY(list_pop(&ctx.letters), struct message, link));
         context__close(&ctx);
         if (es->kinds->all[e->kind].worker != NULL)
-            errands__want(es, e);
+            invocations__want(es, e);
         run_mailbox(es, e);
         return;
     }

@@ -21,7 +21,8 @@ enum entity_wait {
     WAIT_FROZEN = 1 << 2,
     /* The kind is slow, or the entity is in the run queue already (runqueue.c). */
     WAIT_RUNQUEUE = 1 << 3,
-    /* The kind runs in a worker, and the errand code is not running this entity now (errand.h). */
+    /* The kind runs in a worker, and the invocation code is not running this entity now
+       (invocation.h). */
     WAIT_WORKER = 1 << 4,
     /* The workers' code lacks the kind, or would write states that other nodes cannot read. */
     WAIT_CODE = 1 << 5,
@@ -45,7 +46,7 @@ enum entity_input : uint8_t {
     INPUT_TIMER,   /* or a reminder */
     INPUT_TIMEOUT, /* of a call that the entity has made */
     INPUT_ROWS,    /* the entity's rows in the application's tables have changed */
-    INPUT_RESULT,  /* a worker has answered the entity's errand */
+    INPUT_RESULT,  /* a worker has answered the entity's invocation */
     INPUT_STOP,    /* an operator stops the entity */
     INPUT_PURGE,   /* an operator purges the entity */
     INPUT_TASK,    /* a task is granted an attempt, reports, or is read */
@@ -78,11 +79,12 @@ static const uint16_t input_stopped_by[INPUTS_N] = {
         WAIT_PHASE | WAIT_LEASE | WAIT_FROZEN | WAIT_WORKER | WAIT_CODE | WAIT_LOCK | WAIT_PLANS,
     /* Frozen: the handoff waits for the mailbox, which the results empty. Run queue: the slow part
      * has run in the worker. Code: the result comes from the code that was allowed to run. Lock:
-     * errands__must_hold decides. */
+     * invocations__must_hold decides. */
     [INPUT_RESULT] = WAIT_PHASE | WAIT_LEASE | WAIT_WORKER | WAIT_PLANS,
     /* No handler runs. Frozen: the handoff waits until the entity is saved and gone. Run queue,
-     * worker: waiting messages stay in the mailbox for the next start, and an errand is recalled.
-     * Lock: entity__stop_soon waits for its end. Plans: those in entries are saved already. */
+     * worker: waiting messages stay in the mailbox for the next start, and an invocation is
+     * recalled. Lock: entity__stop_soon waits for its end. Plans: those in entries are saved
+     * already. */
     [INPUT_STOP] = WAIT_PHASE | WAIT_LEASE,
     /* No handler runs. Phase: a purge needs no state; it waits for loads and saves by
      * PENDING_FOR_PURGE. Run queue, worker, plans: as for INPUT_STOP. */
@@ -124,7 +126,7 @@ static inline unsigned entity__callback_waits(const struct entities *es, const s
         return 0;
 
     return (e->phase != ENTITY_ACTIVE ? WAIT_PHASE : 0) |
-           (in_worker && !errands__is_running(es, e) ? WAIT_WORKER : 0) |
+           (in_worker && !invocations__is_running(es, e) ? WAIT_WORKER : 0) |
            (es->kinds->all[e->kind].paused ? WAIT_CODE : 0) | (e->in_transaction ? WAIT_LOCK : 0) |
            (e->partial ? WAIT_PLANS : 0);
 }

@@ -15,7 +15,7 @@
 void runqueue__time(struct entities *es, const struct entity *e);
 void runqueue__timed(struct entities *es);
 /* Adds an active entity to the run queue unless it is queued already. An entity that runs in a
- * worker goes to errands__want instead. Returns false if out of memory. */
+ * worker goes to invocations__want instead. Returns false if out of memory. */
 bool runqueue__wait(struct entities *es, struct entity *e);
 /* Runs a message or event that was taken from the mailbox. */
 void runqueue__run(struct entities *es, struct entity *e, struct message *m,
@@ -66,13 +66,13 @@ struct troupe_ctx {
     struct arena *replies;          /* arena for the reply's payload */
     struct list letters;            /* sent by this callback; held back until it ends */
     uint32_t letters_n;
-    struct participant *participant;     /* set if the callback runs in a transaction */
-    struct own_roles *roles;             /* set while a policy's `roles` runs */
-    struct index_builder *index_builder; /* set while an index's `rows` runs */
-    struct index_update *index_update;   /* the rows of the changed state; NULL: not known */
-    struct noted_change *change;         /* for the history; NULL: there is nothing to record */
-    struct letter *view;                 /* the view that this callback has set; NULL: none */
-    const struct errand_result *result;  /* a worker's, once it has been applied; or NULL */
+    struct participant *participant;        /* set if the callback runs in a transaction */
+    struct own_roles *roles;                /* set while a policy's `roles` runs */
+    struct index_builder *index_builder;    /* set while an index's `rows` runs */
+    struct index_update *index_update;      /* the rows of the changed state; NULL: not known */
+    struct noted_change *change;            /* for the history; NULL: there is nothing to record */
+    struct letter *view;                    /* the view that this callback has set; NULL: none */
+    const struct invocation_result *result; /* a worker's, once it has been applied; or NULL */
     enum troupe_status status;
     struct troupe_bytes payload;
     const char *text;
@@ -357,8 +357,8 @@ static inline void entity__use(struct entities *es, struct entity *e)
 uint32_t timers__earliest(const struct entity_extra *x);
 /* Returns the time at which the entity becomes idle unless it is used again. */
 uint64_t timers__idle_ns(const struct entities *es, const struct entity *e);
-/* Returns whether a timer, subscription, unanswered call, errand or imminent plan keeps the entity
- * in memory. */
+/* Returns whether a timer, subscription, unanswered call, invocation or imminent plan keeps the
+ * entity in memory. */
 bool timers__has_business(const struct entities *es, const struct entity *e);
 /* Returns whether a timer or a plan is due. e->due can also mean that the entity is idle. */
 bool timers__have_due(const struct entities *es, const struct entity *e);

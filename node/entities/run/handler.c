@@ -80,7 +80,7 @@ __attribute__((noinline)) static void break_off(struct troupe_ctx *ctx, int outc
 {
     if (outcome == OUTCOME_NEEDS_WORKER) {
         context__close(ctx);
-        errands__keep(ctx->es, ctx->e, ctx->m);
+        invocations__keep(ctx->es, ctx->e, ctx->m);
         return;
     }
     if (outcome >= 0)

@@ -78,7 +78,7 @@ static void enqueue(struct entities *es, struct entity *e, struct message *m)
         }
         entity__load(es, e);
     }
-    if ((es->kinds->all[e->kind].worker != NULL && errands__is_circle(es, e, m)) ||
+    if ((es->kinds->all[e->kind].worker != NULL && invocations__is_circle(es, e, m)) ||
         (e->in_transaction && locks__is_circle(e, m))) {
         mailbox__refuse_circle(es, e, m);
         return;

@@ -60,7 +60,7 @@ struct provenance provenance__of(struct troupe_ctx *ctx)
         p.method = kind_method_name(ctx->kind, ctx->m->method);
         p.sender = message_sender(ctx->m);
     } else if (ctx->info != NULL) {
-        const char *todo = errands__todo_name(ctx->es, ctx->e);
+        const char *todo = invocations__todo_name(ctx->es, ctx->e);
         p.via = todo != NULL ? todo : via_of_info(ctx->info);
         p.method = todo != NULL ? todo : method_of_info(ctx);
     }

@@ -9,7 +9,7 @@ static bool is_refusal(enum troupe_status status, const struct troupe_cause *cau
     return cause->reason == TROUPE_REASON_NODE && sending__is_final(status);
 }
 
-struct failure results__describe(struct rpc_error error, const struct errand_result *result)
+struct failure results__describe(struct rpc_error error, const struct invocation_result *result)
 {
     const struct troupe_cause cause = cause_of(error);
     struct failure f = {.is_refusal = is_refusal(error.status, &cause),
@@ -17,7 +17,7 @@ struct failure results__describe(struct rpc_error error, const struct errand_res
                         .status = error.status,
                         .text = error.text};
     if (result != NULL && !f.is_refusal)
-        errands__describe_exception(result, &f);
+        invocations__describe_exception(result, &f);
     return f;
 }
 
@@ -39,7 +39,7 @@ static struct failure describe_callback(const struct troupe_ctx *ctx, int outcom
     if (ctx->status == TROUPE_OK && !is_spoiled)
         return (struct failure){.status = TROUPE_OK};
     struct failure f = results__describe(is_spoiled ? *spoiled : context__error(ctx), ctx->result);
-    bool is_rejected = is_spoiled || (ctx->undone && errands__has_worked(ctx->result));
+    bool is_rejected = is_spoiled || (ctx->undone && invocations__has_worked(ctx->result));
     if (is_rejected)
         f.error_class = troupe_bytes_of("Rejected result");
     if (is_rejected || ctx->m == NULL) /* a reminder or hook has no caller to refuse */

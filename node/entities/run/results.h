@@ -44,6 +44,6 @@ void results__note_crash(struct entities *es, const struct entity *e, const char
                          const char *why);
 
 /* Returns a failure with all that the error and the worker's result say. `result` may be NULL. */
-struct failure results__describe(struct rpc_error error, const struct errand_result *result);
+struct failure results__describe(struct rpc_error error, const struct invocation_result *result);
 
 #endif

@@ -9,7 +9,7 @@
  * for TURN_MS of them, and entities of slow kinds for one callback of each other such entity.
  *
  * Entities of kinds whose callbacks run in a worker wait, too, but elsewhere: see
- * workers/entity/errand.h.
+ * workers/entity/invocation.h.
  *
  * An active entity with a full mailbox may also be of a kind that is not slow: when many were
  * loaded together, and there was no time for all of them.
@@ -84,7 +84,7 @@ bool runqueue__wait(struct entities *es, struct entity *e)
 {
     INVARIANT(e->phase == ENTITY_ACTIVE);
     if (es->kinds->all[e->kind].worker != NULL) {
-        errands__want(es, e);
+        invocations__want(es, e);
         return true;
     }
     if (e->queued)

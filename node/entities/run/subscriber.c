@@ -116,11 +116,11 @@ void subscriber__run(struct entities *es, struct entity *e, struct message *m,
                                .missed = l->call_id};
     bool lost;
     const struct info_origin origin = {.trace = trace_parse(message_trace(m))};
-    if (errands__may_tell(es, e, &info, origin)) {
+    if (invocations__may_tell(es, e, &info, origin)) {
         lost = !handler__info(es, e, &info, origin, input);
         letter_free(l);
     } else {
-        lost = !errands__keep(es, e, m);
+        lost = !invocations__keep(es, e, m);
     }
     if (lost)
         miss_ahead(e, troupe_bytes_of(topic), add_missed(info.missed, 1));

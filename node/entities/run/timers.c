@@ -152,7 +152,7 @@ uint64_t timers__idle_ns(const struct entities *es, const struct entity *e)
 static bool waits_in_memory(const struct entities *es, const struct entity *e)
 {
     const struct entity_extra *x = e->extra;
-    if (e->partial || errands__is_busy(es, e))
+    if (e->partial || invocations__is_busy(es, e))
         return true;
     return x != NULL && (x->timers_n > 0 || x->subscriptions_n > 0 || !list_is_empty(&x->outcalls));
 }

@@ -24,7 +24,7 @@ static void fire_timers(struct entities *es, struct entity *e)
         info.name = timer.label->name;
         info.payload = timer.label->payload;
     }
-    if (!errands__may_tell(es, e, &info, origin))
+    if (!invocations__may_tell(es, e, &info, origin))
         return;
     timers__take(x, i);
     e->used_ns = es->fx->now.mono_ns;

@@ -147,8 +147,8 @@ void watchers__run(struct entities *es, struct entity *e, struct message *m,
     arena_init(&arena, 0, 0);
     if (!split_names(&arena, &info) || (in_worker && !write_request(es, e, &arena, &info))) {
         letter_free(list);
-    } else if (!errands__may_tell(es, e, &info, nobody)) {
-        errands__keep(es, e, m);
+    } else if (!invocations__may_tell(es, e, &info, nobody)) {
+        invocations__keep(es, e, m);
     } else {
         if ((list->status & WATCHERS_CHANGED) != 0)
             entity__use(es, e);

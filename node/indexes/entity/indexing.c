@@ -3,7 +3,7 @@
 
 #include "common/base/section.h"
 #include "node/indexes/entity/backfill.h"
-#include "node/workers/entity/errand.h"
+#include "node/workers/entity/invocation.h"
 
 /* ---- memory ---- */
 

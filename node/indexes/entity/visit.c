@@ -1,7 +1,7 @@
 /* The built-in method $index, with which a backfill visits an entity. See indexing.h. */
 #include "node/entities/run/watchers.h"
 #include "node/indexes/entity/indexing.h"
-#include "node/workers/entity/errand.h"
+#include "node/workers/entity/invocation.h"
 
 bool visit__can_compute(const struct kind *k, const struct registered_index *index)
 {
@@ -65,12 +65,12 @@ bool visit__can_repair(const struct kind *k, const struct entity *e, bool *has_f
 
 /* Prepares a set in which all indexes have failed, because the worker has given no rows. */
 static struct index_update *prepare_failure(struct troupe_ctx *ctx,
-                                            const struct errand_result *result)
+                                            const struct invocation_result *result)
 {
     struct index_builder b;
     index_builder_init(&b, ctx->kind->def, ctx->kind->code, &ctx->es->scratch);
     while (index_builder_next(&b) != NULL)
-        index_builder_fail(&b, result->what == ERRAND_WORKED
+        index_builder_fail(&b, result->what == INVOCATION_WORKED
                                    ? troupe_bytes_of("the worker returned no rows")
                                    : result->text);
     return indexing__prepare(ctx, &b, OLD_ROWS_KEPT);
@@ -78,7 +78,7 @@ static struct index_update *prepare_failure(struct troupe_ctx *ctx,
 
 /* If the rows are right, the set keeps its old revisions, so that nothing has to be saved. */
 static int compute(struct troupe_ctx *ctx, const struct worker_entity *a,
-                   const struct errand_result *result)
+                   const struct invocation_result *result)
 {
     struct index_update *update;
     if (a == NULL)
@@ -87,7 +87,7 @@ static int compute(struct troupe_ctx *ctx, const struct worker_entity *a,
         update = indexing__prepare_json(ctx, troupe_bytes(NULL, 0), OLD_ROWS_KEPT);
     else if (result == NULL || a->revision != ctx->kind->revision)
         return OUTCOME_NEEDS_WORKER;
-    else if (result->what != ERRAND_WORKED || result->index_rows.len == 0)
+    else if (result->what != INVOCATION_WORKED || result->index_rows.len == 0)
         update = prepare_failure(ctx, result);
     else
         update = indexing__prepare_json(ctx, result->index_rows, OLD_ROWS_KEPT);
@@ -117,8 +117,8 @@ bool visit__is_next(const struct entity *e)
 void visit__run(struct troupe_ctx *ctx)
 {
     struct entity *e = ctx->e;
-    struct worker_entity *a = errands__worker_entity(ctx->es, e);
-    const struct errand_result *result = a == NULL ? NULL : a->result;
+    struct worker_entity *a = invocations__worker_entity(ctx->es, e);
+    const struct invocation_result *result = a == NULL ? NULL : a->result;
     if (a != NULL)
         a->result = NULL;
     breaker__not_tried(ctx->es, e);

@@ -278,8 +278,9 @@ static int upload(struct import *im)
     if (!(has_state ? read_state(im) : check_version(im->ctx, version_of(im))) || !read_entries(im))
         return TROUPE_UNCHANGED;
     im->offer.only_judges = true;
-    enum offer_end end =
-        has_state && im->offer.judged.len > 0 ? errands__judge(im->ctx, &im->offer) : OFFER_TAKEN;
+    enum offer_end end = has_state && im->offer.judged.len > 0
+                             ? invocations__judge(im->ctx, &im->offer)
+                             : OFFER_TAKEN;
     if (end == OFFER_TAKEN)
         import_entries__upload(im->ctx, &im->entries);
     return end == OFFER_ASKED ? OUTCOME_NEEDS_WORKER : TROUPE_UNCHANGED;

@@ -4,8 +4,8 @@
  * `upgrade`, `start` and `info` on the offer. Then one of the two states is kept. A discarded offer
  * has no side effects, and a state that the kind refuses does not crash the entity.
  *
- * For a worker's kind, an errand asks the worker about the offer (workers/entity/offer.c). When the
- * answer arrives, the operation that made the offer runs again from its beginning. */
+ * For a worker's kind, an invocation asks the worker about the offer (workers/entity/offer.c). When
+ * the answer arrives, the operation that made the offer runs again from its beginning. */
 #ifndef TROUPE_NODE_OPS_ENTITY_REPLACE_H
 #define TROUPE_NODE_OPS_ENTITY_REPLACE_H
 
@@ -63,18 +63,18 @@ bool replace__look_before(struct troupe_ctx *ctx, struct offer *o);
 
 /* ---- workers/entity/offer.c ---- */
 
-/* Returns whether the worker's verdict on the offer is known. If not, the entity's next errand asks
- * for the verdict. */
-bool errands__know_offer(struct entities *es, struct entity *e, const struct offer *o);
+/* Returns whether the worker's verdict on the offer is known. If not, the entity's next invocation
+ * asks for the verdict. */
+bool invocations__know_offer(struct entities *es, struct entity *e, const struct offer *o);
 /* Has the worker validate an offer that `only_judges`. The result is not OFFER_CRASHED. */
-enum offer_end errands__judge(struct troupe_ctx *ctx, const struct offer *o);
-/* Returns offer.bounds of the offer that the entity's errand is about, or NULL. */
-const char *errands__offered_bounds(const struct entity *e);
+enum offer_end invocations__judge(struct troupe_ctx *ctx, const struct offer *o);
+/* Returns offer.bounds of the offer that the entity's invocation is about, or NULL. */
+const char *invocations__offered_bounds(const struct entity *e);
 /* Runs the effects that the worker returned for the offer, and sets o->read and o->told. Does not
  * install the state. Returns false if the offer is refused. */
-bool errands__run_offer(struct troupe_ctx *ctx, struct offer *o);
+bool invocations__run_offer(struct troupe_ctx *ctx, struct offer *o);
 /* Installs o->told as the entity's state. Returns false, with nothing changed, if out of memory. */
-bool errands__keep_offer(struct troupe_ctx *ctx, const struct offer *o);
+bool invocations__keep_offer(struct troupe_ctx *ctx, const struct offer *o);
 
 /* ---- import.c ---- */
 

@@ -4,10 +4,10 @@
 #include <stdio.h>
 
 #include "node/tasks/tasks_impl.h"
-#include "node/workers/entity/errand.h"
+#include "node/workers/entity/invocation.h"
 #include "proto/behalf.h"
 
-enum { ROOM_BYTES_MAX = 1 << 20 }; /* of one errand */
+enum { ROOM_BYTES_MAX = 1 << 20 }; /* of one invocation */
 
 static const char FULL[] =
     "the entity's backlog of messages, reminders and tasks has reached `backlog-max`: retry later, "
@@ -90,7 +90,7 @@ static bool may_serve_own_message(const struct troupe_ctx *ctx)
 
 static uint64_t limit_of(const struct troupe_ctx *ctx)
 {
-    const struct worker_entity *a = errands__worker_entity(ctx->es, ctx->e);
+    const struct worker_entity *a = invocations__worker_entity(ctx->es, ctx->e);
     uint64_t limit = current_limit(ctx->es);
     if (makes_progress(ctx) || may_serve_own_message(ctx))
         return 2 * usual_limit(ctx->es);

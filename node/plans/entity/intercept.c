@@ -1,7 +1,7 @@
 /* The messages of the durable-send protocol that no handler gets: duplicates, replies, and the
  * notice that a receipt can be dropped. See planning.h. */
 #include "node/plans/entity/planning.h"
-#include "node/workers/entity/errand.h"
+#include "node/workers/entity/invocation.h"
 
 static bool answer_duplicate(struct entities *es, struct entity *e, struct message *m,
                              enum entity_input input)
@@ -27,8 +27,8 @@ bool planning__intercept(struct entities *es, struct entity *e, struct message *
     if (m->type == MESSAGE_CAST) {
         receiving__settled(es, e, letter_of(m));
     } else if (sending__gives_up(es, e, letter_of(m), &g) &&
-               !errands__may_tell(es, e, &g.info, g.origin)) {
-        errands__keep(es, e, m);
+               !invocations__may_tell(es, e, &g.info, g.origin)) {
+        invocations__keep(es, e, m);
         return true;
     } else if (sending__answered(es, e, letter_of(m), &g)) {
         handler__info(es, e, &g.info, g.origin, input);
@@ -42,7 +42,7 @@ bool planning__intercept(struct entities *es, struct entity *e, struct message *
 /* Returns the place behind the message that may be at a worker, and behind earlier replies. */
 static struct list *place_ahead(const struct entities *es, struct entity *e)
 {
-    struct list *at = errands__first_unsent(es, e);
+    struct list *at = invocations__first_unsent(es, e);
     if (at == e->mailbox.next && at != &e->mailbox)
         at = at->next;
     while (at != &e->mailbox && LIST_ENTRY(at, struct message, link)->type == MESSAGE_REPLY)

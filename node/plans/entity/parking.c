@@ -8,7 +8,7 @@
 #include "node/entities/run/provenance.h"
 #include "node/kinds/failures.h"
 #include "node/plans/entity/planning.h"
-#include "node/workers/entity/errand.h"
+#include "node/workers/entity/invocation.h"
 
 static void give_up(struct entities *es, struct entity *e, const struct plan_send *s)
 {
@@ -60,7 +60,7 @@ static void keep_refused(struct entities *es, struct entity *e, const struct pla
 void parking__refused(struct entities *es, struct entity *e, struct plan_send *s)
 {
     const struct kind *k = &es->kinds->all[e->kind];
-    const struct worker_entity *a = errands__worker_entity(es, e);
+    const struct worker_entity *a = invocations__worker_entity(es, e);
     bool has_handler =
         a == NULL ? k->def->info != NULL : (a->declared->handles & (1U << WORKER_SENT)) != 0;
     if (has_handler && !e->absent)

@@ -9,7 +9,7 @@
 #include "node/plans/entity/schedule.h"
 #include "node/tasks/tasks_impl.h"
 #include "node/transactions/entity/locks_impl.h"
-#include "node/workers/entity/errand.h"
+#include "node/workers/entity/invocation.h"
 
 enum {
     CONFLICT_PAUSE_MS = 10,        /* lets the older transaction pass */
@@ -162,7 +162,7 @@ static void take_turn(struct entities *es, struct entity *e, struct plan_reminde
     const struct info_origin origin = {r->behalf, r->trace};
     info->due_ms = turn.due_ms;
     info->missed = turn.missed_before + turn.missed;
-    if (turn.call && !errands__may_tell(es, e, info, origin))
+    if (turn.call && !invocations__may_tell(es, e, info, origin))
         return;
     if (turn.call && !locks__begin_reminder(es, e, plans_reminder_key(r), info))
         return;
@@ -210,7 +210,7 @@ static void remind(struct entities *es, struct entity *e, struct plan_reminder *
 bool planning__wake(struct entities *es, struct entity *e)
 {
     struct plans *p = planning__on_clock(es, entity__plans(e));
-    uint64_t now_ms = errands__now_ms(es, e);
+    uint64_t now_ms = invocations__now_ms(es, e);
     if (p == NULL || es->self->phase != RUNTIME_SERVING)
         return false;
     if (p->history != NULL)

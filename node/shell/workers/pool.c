@@ -411,7 +411,8 @@ void worker_pool_start(struct worker_pool *p,
 
 /* ---- any thread ---- */
 
-/* Returns whether the frames are short and hold only errands. Others may start or end processes. */
+/* Returns whether the frames are short and hold only invocations. Others may start or end
+ * processes. */
 static bool are_brief(const struct worker_frame *frames)
 {
     static const char DO[] = "{\"do\":";

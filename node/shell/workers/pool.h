@@ -3,7 +3,7 @@
  *
  * The pool has a thread and a loop of its own, as the web port has. Frames from workers go into the
  * core on this thread; frames for them come from whichever thread steps. That thread writes short
- * errands itself if it can borrow the loop; all other frames wait for the pool's thread.
+ * invocations itself if it can borrow the loop; all other frames wait for the pool's thread.
  *
  * Happy path: the pool starts as many copies of each command as are wanted. Each connects, and says
  * hello. The first hello of each command is what the node needs to know to begin: which kinds it

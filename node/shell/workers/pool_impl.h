@@ -84,7 +84,7 @@ struct pool_process {
     struct pool_conn *conn;
     int directory;                /* worker-directory, resolved at its start; or -1 */
     bool is_fallback;             /* started in an earlier release directory */
-    bool is_superseded;           /* the core gives it no more errands */
+    bool is_superseded;           /* the core gives it no more invocations */
     char fault[RELOAD_WHY_BYTES]; /* why the node has rejected it; or empty */
     bool leaves;                  /* so its end is no fault */
     bool killed;                  /* by somebody else than the node, which tells nothing of it */

@@ -146,7 +146,7 @@ static void learn(struct worker_pool *p, const struct pool_process *process,
     struct pool_program *program = &p->programs[i];
     const char *command = own ? p->commands[i] : p->listen.address;
     arena_init(&program->arena, 0, WORKER_FRAME_BYTES_MAX);
-    int rc = worker_hello_read(&program->arena, text, &errand_callbacks, &program->hello, why);
+    int rc = worker_hello_read(&program->arena, text, &invocation_callbacks, &program->hello, why);
     if (rc == 0 && (own || always || missing_kind(p, &program->hello, &len) != NULL)) {
         program->known = true;
         p->programs_n += !own;

@@ -13,7 +13,7 @@
 
 #include "node/plans/entity/planning.h"
 #include "node/transactions/entity/locks_impl.h"
-#include "node/workers/entity/errand.h"
+#include "node/workers/entity/invocation.h"
 
 /* Identifies messages that must keep their order. */
 struct source {
@@ -265,7 +265,7 @@ bool aside__takes_restart(struct entities *es, struct message *m)
 static bool has_later_call_at_worker(const struct entities *es, struct entity *e,
                                      const struct aside *a)
 {
-    const struct list *end = errands__first_unsent(es, e);
+    const struct list *end = invocations__first_unsent(es, e);
     for (const struct list *l = e->mailbox.next; l != end; l = l->next) {
         if (find(es, message_at(l)) == a)
             return true;

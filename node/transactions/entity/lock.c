@@ -10,7 +10,7 @@
 #include "node/tasks/tasks_impl.h"
 #include "node/trail/entity/trail.h"
 #include "node/transactions/entity/locks_impl.h"
-#include "node/workers/entity/errand.h"
+#include "node/workers/entity/invocation.h"
 
 /* ---- beginning ---- */
 
@@ -247,7 +247,7 @@ void lock_roll_back(struct entities *es, struct entity_lock *lock)
 
 void locks_advance_workers(struct entities *es)
 {
-    errands__flush(es);
+    invocations__flush(es);
 }
 
 void locks_advance_turns(struct entities *es)

@@ -5,7 +5,7 @@
 #include "node/plans/entity/backlog.h"
 #include "node/plans/entity/planning.h"
 #include "node/transactions/entity/locks_impl.h"
-#include "node/workers/entity/errand.h"
+#include "node/workers/entity/invocation.h"
 
 /* A mailbox can hold 65,535 messages. Only a restart looks at all of them, and only if one may be
  * an ask (let_rivals_pass). */
@@ -108,7 +108,7 @@ static bool admits(const struct entities *es, const struct entity *e, const stru
         lock->access == LOCK_SEALED || link == &e->mailbox)
         return false;
     if (lock->stops || e->extra->after_lock != 0 || e->due || e->owes ||
-        es->kinds->all[e->kind].map != 0 || errands__has_chores(es, e) ||
+        es->kinds->all[e->kind].map != 0 || invocations__has_chores(es, e) ||
         (entity__stops(es, e, INPUT_JOIN) & ~WAITS_TURN) != 0)
         return false;
     return backlog__admits(es, e, message_at(link)) && may_join(es, lock, message_at(link));
@@ -173,8 +173,8 @@ bool locks__has_waiting_writer(const struct entity *e)
 static struct list *behind_participants(const struct entities *es, struct entity *e,
                                         const struct message *last)
 {
-    return last == NULL || errands__has_sent(es, e, last) ? errands__first_unsent(es, e)
-                                                          : last->link.next;
+    return last == NULL || invocations__has_sent(es, e, last) ? invocations__first_unsent(es, e)
+                                                              : last->link.next;
 }
 
 /* A reader is overtaken during one lock only, so that it cannot starve. */
@@ -201,7 +201,7 @@ void locks__pass_readers(const struct entities *es, const struct entity_lock *lo
             return;
     }
     if (l == first || !admits(es, lock->e, l) || may_have_restarted(message_at(l)) ||
-        errands__has_sent(es, lock->e, message_at(first)))
+        invocations__has_sent(es, lock->e, message_at(first)))
         return;
     for (struct list *reader = first; reader != l; reader = reader->next)
         message_participant(message_at(reader))->passed_ns = lock->since_ns;
@@ -242,7 +242,7 @@ void locks__queued(struct entities *es, struct entity *e, struct message *m)
 static void let_rivals_pass(const struct entities *es, struct entity *e, struct message *m)
 {
     const struct message *last = last_participant(e);
-    bool asks_pass = e->was_asked, has_more = last != NULL && !errands__has_sent(es, e, last);
+    bool asks_pass = e->was_asked, has_more = last != NULL && !invocations__has_sent(es, e, last);
     for (struct list *l = m->link.next, *next; l != &e->mailbox && (has_more || asks_pass);
          l = next) {
         next = l->next;
@@ -256,7 +256,7 @@ static void let_rivals_pass(const struct entities *es, struct entity *e, struct 
 
 void locks__put_first(struct entities *es, struct entity *e, struct list *messages)
 {
-    struct list *rest = errands__first_unsent(es, e), *first = NULL;
+    struct list *rest = invocations__first_unsent(es, e), *first = NULL;
     while (!list_is_empty(messages)) {
         struct message *m = message_at(messages->next);
         message_unlink(es->calls, m);
@@ -269,7 +269,7 @@ void locks__put_first(struct entities *es, struct entity *e, struct list *messag
     const struct list *all = first == NULL ? NULL : participants_of(e);
     for (const struct list *l = all == NULL ? NULL : all->next; l != all; l = l->next) {
         struct participant *p = participant_at(l);
-        if (is_waiting(e, p) && !errands__has_sent(es, e, &p->letter->m))
+        if (is_waiting(e, p) && !invocations__has_sent(es, e, &p->letter->m))
             mailbox__move_before(&p->letter->m, first);
     }
     if (!runqueue__wait(es, e))
@@ -288,7 +288,7 @@ void locks_restart(struct entities *es, struct message *m)
         mailbox__reroute_one(es, m);
         return;
     }
-    struct list *first = errands__first_unsent(es, e);
+    struct list *first = invocations__first_unsent(es, e);
     if (!mailbox__push(es, e, m))
         return;
     if (first != &e->mailbox)

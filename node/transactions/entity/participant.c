@@ -3,7 +3,7 @@
 
 #include "node/plans/entity/planning.h"
 #include "node/transactions/entity/locks_impl.h"
-#include "node/workers/entity/errand.h"
+#include "node/workers/entity/invocation.h"
 
 /* ---- news ---- */
 
@@ -123,8 +123,8 @@ bool participant_is_running(const struct entities *es, const struct participant 
     if (e == NULL || e->phase != ENTITY_ACTIVE || p->letter->m.starts_n != 1)
         return false;
     const struct worker_entity *a = e->state; /* only a worker starts a call that stays queued */
-    return a->errand.calls_n == 1 && errands__is_in_errand(a, &p->letter->m) &&
-           errand_is_running(&a->errand);
+    return a->invocation.calls_n == 1 && invocations__is_in_invocation(a, &p->letter->m) &&
+           invocation_is_running(&a->invocation);
 }
 
 uint64_t participant_started_ns(const struct entities *es, const struct participant *p)
@@ -147,7 +147,7 @@ bool participant_awaits_ask(const struct entities *es, const struct participant 
                             struct awaited_ask *ask)
 {
     const struct entity *e = target(es, p);
-    const struct worker_entity *a = e == NULL ? NULL : errands__worker_entity(es, e);
+    const struct worker_entity *a = e == NULL ? NULL : invocations__worker_entity(es, e);
     if (a == NULL || a->questions_n == 0)
         return false;
     *ask = (struct awaited_ask){a->asks_ns, a->asks_hash, a->participates_in == p->identity};

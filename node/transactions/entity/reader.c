@@ -9,7 +9,7 @@
  * - A leaky bucket counts the time of readers that had to give up. While it is full, all readers
  *   give up their lock at once. */
 #include "node/transactions/entity/locks_impl.h"
-#include "node/workers/entity/errand.h"
+#include "node/workers/entity/invocation.h"
 #include "proto/transaction.h"
 
 enum {
@@ -70,7 +70,7 @@ static void move_readers_back(const struct entities *es, struct entity *e)
 {
     struct list readers;
     list_init(&readers);
-    for (struct list *l = errands__first_unsent(es, e), *next; l != &e->mailbox; l = next) {
+    for (struct list *l = invocations__first_unsent(es, e), *next; l != &e->mailbox; l = next) {
         next = l->next;
         struct message *m = LIST_ENTRY(l, struct message, link);
         struct participant *p = message_participant(m);

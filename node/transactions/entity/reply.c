@@ -1,7 +1,7 @@
 /* Ends the message or the reminder that began a transaction, once the locks are gone. */
 #include "node/plans/entity/planning.h"
 #include "node/transactions/entity/locks_impl.h"
-#include "node/workers/entity/errand.h"
+#include "node/workers/entity/invocation.h"
 
 static struct entity *entity_of(const struct entities *es, const struct message *m)
 {
@@ -10,12 +10,12 @@ static struct entity *entity_of(const struct entities *es, const struct message 
 
 uint64_t locks_identity(struct entities *es, struct message *m)
 {
-    return errands__draw(es, m);
+    return invocations__draw(es, m);
 }
 
 bool locks_is_repeat(const struct message *m)
 {
-    return m->starts_n > 1 || errands__may_be_repeat(m);
+    return m->starts_n > 1 || invocations__may_be_repeat(m);
 }
 
 /* The reply passes no gate: the transaction has waited for everything that it could reveal. */

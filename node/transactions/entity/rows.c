@@ -4,7 +4,7 @@
 #include "node/entities/format/format.h"
 #include "node/maps/tables_out.h"
 #include "node/transactions/entity/locks_impl.h"
-#include "node/workers/entity/errand.h"
+#include "node/workers/entity/invocation.h"
 
 /* The key outlives the entity, which may be dropped while the row is in flight. */
 static bool own_key(struct entity_lock *lock, struct arena *arena, struct store_row *row)

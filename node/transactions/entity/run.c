@@ -8,7 +8,7 @@
 #include "node/maps/tables_out.h"
 #include "node/plans/entity/planning.h"
 #include "node/transactions/entity/locks_impl.h"
-#include "node/workers/entity/errand.h"
+#include "node/workers/entity/invocation.h"
 
 #define OUT_OF_MEMORY "the node is out of memory: retry later"
 
@@ -209,7 +209,7 @@ void locks__run(struct troupe_ctx *ctx, limit_run_cb run, enum entity_input inpu
                                "it was executed before a deploy. Read the state"));
         return;
     }
-    if (!method_is_built_in(m->method) && errands__lacks_result(es, ctx->e)) {
+    if (!method_is_built_in(m->method) && invocations__lacks_result(es, ctx->e)) {
         handler__conclude(ctx, run(ctx, m, message_payload(m))); /* asks the worker, or refuses */
         return;
     }
@@ -234,9 +234,9 @@ bool locks__begin_reminder(struct entities *es, struct entity *e, uint64_t plan,
 {
     const struct kind *k = &es->kinds->all[e->kind];
     const struct lock_owner *owner = &es->locks->owner;
-    bool is_declared = k->worker != NULL
-                           ? errands__reminder_transacts(errands__worker_entity(es, e), info)
-                           : k->def->reminders_are_transactions;
+    bool is_declared =
+        k->worker != NULL ? invocations__reminder_transacts(invocations__worker_entity(es, e), info)
+                          : k->def->reminders_are_transactions;
     if (k->def->info == NULL || (!is_declared && !tables_out__reminder_transacts(es, e)))
         return true;
     const struct due_reminder reminder = {

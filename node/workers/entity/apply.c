@@ -8,17 +8,17 @@
 #include "node/entities/run/provenance.h"
 #include "node/history/history.h"
 #include "node/indexes/entity/indexing.h"
-#include "node/workers/entity/errand.h"
+#include "node/workers/entity/invocation.h"
 #include "node/workers/entity/start_effects.h"
 
 enum { LOG_BYTES_MAX = 400 };
 
 /* Returns whether the result is a timeout or an exception. In the test kit, an exception's text
  * stays as it is, because the SDKs' World finds the exception by its exact text. */
-static bool needs_explanation(const struct troupe_ctx *ctx, const struct errand_result *r)
+static bool needs_explanation(const struct troupe_ctx *ctx, const struct invocation_result *r)
 {
     return r->status == TROUPE_DEADLINE_EXCEEDED ||
-           (r->what == ERRAND_FAILED && ctx->es->watch == NULL);
+           (r->what == INVOCATION_FAILED && ctx->es->watch == NULL);
 }
 
 static void log_unheard(struct troupe_ctx *ctx, enum troupe_status status, struct troupe_bytes text)
@@ -28,8 +28,8 @@ static void log_unheard(struct troupe_ctx *ctx, enum troupe_status status, struc
                    (int)utf8_cut(text, LOG_BYTES_MAX), (const char *)text.data);
 }
 
-struct troupe_cause errands__given_cause(enum troupe_status status, struct troupe_bytes json,
-                                         bool has_asked, struct arena *arena)
+struct troupe_cause invocations__given_cause(enum troupe_status status, struct troupe_bytes json,
+                                             bool has_asked, struct arena *arena)
 {
     struct json_scan s = json_scan(json);
     struct troupe_cause cause;
@@ -45,22 +45,22 @@ struct troupe_cause errands__given_cause(enum troupe_status status, struct troup
 }
 
 static enum troupe_outcome refuse(struct troupe_ctx *ctx, const struct worker_entity *a,
-                                  const struct errand_result *r)
+                                  const struct invocation_result *r)
 {
-    char rollback[ERRAND_ROLLBACK_BYTES];
+    char rollback[INVOCATION_ROLLBACK_BYTES];
     struct error_room room;
     log_unheard(ctx, r->status, r->text);
     if (r->unfit)
         return context__fail(ctx, r->status, "%.*s", (int)utf8_cut(r->text, ERROR_TEXT_BYTES - 1),
                              (const char *)r->text.data);
-    errands__describe_rollback(a, rollback);
+    invocations__describe_rollback(a, rollback);
     const struct refusal refusal = {
         .status = r->status,
         .text = r->text,
-        .cause = errands__given_cause(r->status, r->cause, a->asks != NULL, &ctx->es->scratch),
+        .cause = invocations__given_cause(r->status, r->cause, a->asks != NULL, &ctx->es->scratch),
         .note = ctx->m == NULL ? NULL : rollback,
         .needs_note = needs_explanation(ctx, r)};
-    if (r->what == ERRAND_FAILED || refusal.cause.reason == TROUPE_REASON_FAULT)
+    if (r->what == INVOCATION_FAILED || refusal.cause.reason == TROUPE_REASON_FAULT)
         history__note_error(ctx, r->text);
     return context__fail_with(ctx, api__refusal(&refusal, &room));
 }
@@ -76,14 +76,14 @@ static void log_rejection(struct troupe_ctx *ctx, enum troupe_status status, con
 static enum troupe_outcome reject(struct troupe_ctx *ctx, const struct worker_entity *a,
                                   enum troupe_status status, const char *why)
 {
-    char rollback[ERRAND_ROLLBACK_BYTES] = "";
+    char rollback[INVOCATION_ROLLBACK_BYTES] = "";
     ctx->index_update = NULL;
     if (status == TROUPE_INTERNAL)
         history__note_error(ctx, troupe_bytes_of(why));
     if (ctx->m == NULL || ctx->m->type == MESSAGE_CAST) /* there is no caller to tell */
         log_rejection(ctx, status, why);
     if (ctx->m != NULL)
-        errands__describe_rollback(a, rollback);
+        invocations__describe_rollback(a, rollback);
     return context__fail_as(
         ctx, status, status == TROUPE_INTERNAL ? MAY_HAVE_RUN(FAULT) : MAY_HAVE_RUN(NODE), "%.*s%s",
         (int)utf8_cut(troupe_bytes_of(why), ERROR_TEXT_BYTES - 1 - strlen(rollback)), why,
@@ -92,7 +92,7 @@ static enum troupe_outcome reject(struct troupe_ctx *ctx, const struct worker_en
 
 /* Does all effects, or none. Not 0: why says what is wrong. */
 static int run_effects(struct troupe_ctx *ctx, struct worker_entity *a,
-                       const struct errand_result *r, char why[WORKER_WHY_BYTES])
+                       const struct invocation_result *r, char why[WORKER_WHY_BYTES])
 {
     struct savepoint before;
     if (r->effects.len <= 2 /* [] */ && (a->start_effects == NULL || !ctx->e->absent))
@@ -103,9 +103,9 @@ static int run_effects(struct troupe_ctx *ctx, struct worker_entity *a,
         return rc;
     }
     rc = ctx->e->absent ? start_effects__run(ctx, a, r, why)
-                        : errands__run_effects(ctx, a, r->effects, why);
+                        : invocations__run_effects(ctx, a, r->effects, why);
     if (rc != 0)
-        (void)savepoint_restore(&before, ctx); /* errands__apply looks at ctx->crash */
+        (void)savepoint_restore(&before, ctx); /* invocations__apply looks at ctx->crash */
     savepoint_release(&before);
     return rc;
 }
@@ -130,7 +130,7 @@ static enum troupe_status status_of_effects(int rc)
 
 /* Prepares the index set of a result. Returns false if out of memory. */
 static bool prepare_index(struct troupe_ctx *ctx, const struct worker_entity *a,
-                          const struct errand_result *r)
+                          const struct invocation_result *r)
 {
     bool changes = r->keep != TROUPE_UNCHANGED && r->state.len > 0;
     bool has_defaults = ctx->e->absent && a->state.len == 0 && r->index_rows.len > 0;
@@ -143,7 +143,7 @@ static bool prepare_index(struct troupe_ctx *ctx, const struct worker_entity *a,
 /* Does what the result says, or nothing. Returns TROUPE_OK, or the status of the refusal, and why
  * says what is wrong. */
 static enum troupe_status take(struct troupe_ctx *ctx, struct worker_entity *a,
-                               const struct errand_result *r, char why[WORKER_WHY_BYTES])
+                               const struct invocation_result *r, char why[WORKER_WHY_BYTES])
 {
     uint32_t max = ctx->es->self->config.state_bytes_max;
     bool changes = r->keep != TROUPE_UNCHANGED && r->state.len > 0;
@@ -180,12 +180,12 @@ static enum troupe_status take(struct troupe_ctx *ctx, struct worker_entity *a,
 
 /* Returns whether the result gives an absent entity nothing that needs a state. */
 static bool leaves_absent(const struct troupe_ctx *ctx, const struct worker_entity *a,
-                          const struct errand_result *r)
+                          const struct invocation_result *r)
 {
-    if (!deletion__needs_change(ctx->e, ctx->m) || a->todo != 0 || errands__is_offering(a) ||
+    if (!deletion__needs_change(ctx->e, ctx->m) || a->todo != 0 || invocations__is_offering(a) ||
         r->keep == TROUPE_DELETE)
         return false;
-    unsigned classes = errands__classes_of(r->effects);
+    unsigned classes = invocations__classes_of(r->effects);
     return (classes & (EFFECT_PLANS | EFFECT_PUTS)) == 0 &&
            (r->keep == TROUPE_UNCHANGED || r->state.len == 0 || (classes & EFFECT_UNCHANGED) != 0 ||
             troupe_bytes_equal(r->state, a->state));
@@ -193,18 +193,19 @@ static bool leaves_absent(const struct troupe_ctx *ctx, const struct worker_enti
 
 /* Returns whether a result that leaves its entity absent has done something that a retry must not
  * repeat. The entity's row then stores the request id, without a state. */
-static bool has_acted(const struct errand_result *r)
+static bool has_acted(const struct invocation_result *r)
 {
     enum { IDLE = EFFECT_CANCELS | EFFECT_REMOVES | EFFECT_VIEW | EFFECT_UNCHANGED };
-    return r->keep != TROUPE_TRANSIENT && (errands__classes_of(r->effects) & ~(unsigned)IDLE) != 0;
+    return r->keep != TROUPE_TRANSIENT &&
+           (invocations__classes_of(r->effects) & ~(unsigned)IDLE) != 0;
 }
 
 /* A call with effects counts as a change, and is remembered: a retry would have them again. */
-enum troupe_outcome errands__apply(struct troupe_ctx *ctx, struct worker_entity *a,
-                                   const struct errand_result *r)
+enum troupe_outcome invocations__apply(struct troupe_ctx *ctx, struct worker_entity *a,
+                                       const struct invocation_result *r)
 {
     char why[WORKER_WHY_BYTES];
-    if (r->what != ERRAND_WORKED) {
+    if (r->what != INVOCATION_WORKED) {
         ctx->undone = a->undone = ctx->m == NULL;
         return refuse(ctx, a, r);
     }

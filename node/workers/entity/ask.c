@@ -11,17 +11,17 @@
 #include "node/access/entity/guard.h"
 #include "node/entities/run/provenance.h"
 #include "node/tasks/attempt.h"
-#include "node/workers/entity/errand.h"
+#include "node/workers/entity/invocation.h"
 
 struct question {
     struct runtime_request request; /* first: the runtime gives it back */
-    struct list link; /* among es->errands->questions: first those that are still to be sent */
+    struct list link; /* among es->invocations->questions: first those that are still to be sent */
     struct worker_entity *worker_entity; /* of the entity that asks; NULL: it has ended */
-    uint64_t errand, number;             /* by which the worker knows both */
+    uint64_t invocation, number;         /* by which the worker knows both */
     uint64_t version;                    /* of the asking entity, which is to be saved before */
     struct attempt *attempt;             /* set instead of worker_entity while a task asks */
     uint64_t asking_call;                /* the `random` of the call that asks; 0: unknown */
-    uint64_t place;                      /* of that call in its errand; UINT64_MAX: unknown */
+    uint64_t place;                      /* of that call in its invocation; UINT64_MAX: unknown */
     struct troupe_bytes roles;           /* JSON in the worker's frame, until `inherit`; or empty */
     char trace[TRACE_BYTES];
     bool sent;
@@ -51,13 +51,13 @@ static void free_question(struct entities *es, struct question *q)
     free(q);
 }
 
-/* Tells the worker, whose errand must not be over. With TROUPE_OK, the text is the reply. */
+/* Tells the worker, whose invocation must not be over. With TROUPE_OK, the text is the reply. */
 static void answer(struct entities *es, const struct question *q, struct rpc_error outcome)
 {
     if (q->attempt != NULL)
         task_worker_answer(es->workers, q->attempt->worker, q->number, outcome);
     else
-        workers_answer(es->workers, &q->worker_entity->errand, q->number, outcome);
+        workers_answer(es->workers, &q->worker_entity->invocation, q->number, outcome);
 }
 
 static void decline(struct entities *es, const struct question *q, enum troupe_status status,
@@ -158,7 +158,8 @@ static bool convert(struct entities *es, struct question *q)
             decline(es, q, TROUPE_FAILED_PRECONDITION, NOT_STARTED(FAULT), QUERY_FROM_ENTITY);
         return q->attempt != NULL;
     }
-    int rc = errands__convert(es, &q->arena, q->call.kind, q->call.method, &q->call.payload, why);
+    int rc =
+        invocations__convert(es, &q->arena, q->call.kind, q->call.method, &q->call.payload, why);
     if (rc != 0)
         answer(
             es, q,
@@ -175,9 +176,9 @@ static bool inherit(struct entities *es, struct question *q)
     uint8_t room[BEHALF_BYTES_MAX];
     struct info_origin origin = {0};
     if (q->place == UINT64_MAX) {
-        origin.trace = errands__trace_of(q->worker_entity, q->asking_call);
-        origin.behalf = errands__behalf_of(q->worker_entity, q->asking_call, room);
-    } else if (!errands__origin_of(q->worker_entity, q->place, room, &origin)) {
+        origin.trace = invocations__trace_of(q->worker_entity, q->asking_call);
+        origin.behalf = invocations__behalf_of(q->worker_entity, q->asking_call, room);
+    } else if (!invocations__origin_of(q->worker_entity, q->place, room, &origin)) {
         decline(es, q, TROUPE_CANCELLED, NOT_STARTED(NODE),
                 "the call that made this request has been abandoned");
         return false;
@@ -195,7 +196,7 @@ static bool is_in_transaction(const struct question *q)
 {
     const struct worker_entity *a = q->worker_entity;
     return a->transaction_call != 0 &&
-           (a->errand.calls_n == 1 || q->asking_call == a->transaction_call);
+           (a->invocation.calls_n == 1 || q->asking_call == a->transaction_call);
 }
 
 /* False: a transaction would have to roll the question back, which has been answered. */
@@ -203,16 +204,16 @@ static bool is_allowed(struct entities *es, struct question *q)
 {
     if (!is_in_transaction(q) || kinds_is_read(es->kinds, q->call.kind, q->call.method))
         return true;
-    decline(es, q, TROUPE_FAILED_PRECONDITION, NOT_STARTED(FAULT), ERRAND_NO_ASK);
+    decline(es, q, TROUPE_FAILED_PRECONDITION, NOT_STARTED(FAULT), INVOCATION_NO_ASK);
     return false;
 }
 
-/* Returns whether its errand is over: nobody waits for the answer any more. */
+/* Returns whether its invocation is over: nobody waits for the answer any more. */
 static bool is_over(const struct question *q)
 {
     if (q->attempt != NULL)
         return false;
-    return q->worker_entity == NULL || q->worker_entity->errand.number != q->errand;
+    return q->worker_entity == NULL || q->worker_entity->invocation.number != q->invocation;
 }
 
 static void send(struct entities *es, struct question *q)
@@ -229,11 +230,11 @@ static void send(struct entities *es, struct question *q)
     q->request.from_entity = true;
     q->sent = true;
     if (q->worker_entity != NULL) {
-        errands__note_ask(q->worker_entity, q->asking_call, &q->call);
+        invocations__note_ask(q->worker_entity, q->asking_call, &q->call);
         q->worker_entity->asks_hash = name_hash(q->call.kind, q->call.id);
     }
     list_remove(&q->link);
-    list_push(&es->errands->questions, &q->link);
+    list_push(&es->invocations->questions, &q->link);
     UPCALL(es->fx->upcalls, asks, &q->request);
 }
 
@@ -245,14 +246,14 @@ static struct question *new_question(struct entities *es, uint64_t number)
         return NULL;
     arena_init(&q->arena, 0, 64 << 20);
     list_init(&q->link);
-    list_push(es->errands->questions.next, &q->link);
+    list_push(es->invocations->questions.next, &q->link);
     q->number = number;
     return q;
 }
 
 /* A task blocks no entity, so its question begins no chain and waits for no commit. */
-bool errands__task_asks(struct entities *es, struct attempt *a, uint64_t number,
-                        struct json_scan *s)
+bool invocations__task_asks(struct entities *es, struct attempt *a, uint64_t number,
+                            struct json_scan *s)
 {
     struct question *q = new_question(es, number);
     if (q == NULL)
@@ -270,23 +271,23 @@ bool errands__task_asks(struct entities *es, struct attempt *a, uint64_t number,
     return good;
 }
 
-bool errands__asks(void *entities, struct errand *r, uint64_t number, struct json_scan *s)
+bool invocations__asks(void *entities, struct invocation *r, uint64_t number, struct json_scan *s)
 {
     struct entities *es = entities;
-    struct worker_entity *a = LIST_ENTRY(r, struct worker_entity, errand);
+    struct worker_entity *a = LIST_ENTRY(r, struct worker_entity, invocation);
     struct question *q = new_question(es, number);
     if (q == NULL)
         return true; /* the handler's own time limit ends its waiting */
     q->worker_entity = a;
     a->questions_n++;
-    q->errand = r->number;
+    q->invocation = r->number;
     q->version = a->e->durable;
     bool good = read_question(q, a->e->hash, s);
     if (!good || !inherit(es, q) || !is_allowed(es, q) || !convert(es, q)) {
         free_question(es, q);
         return good;
     }
-    q->call.first = errands__is_first_run(a, q->asking_call);
+    q->call.first = invocations__is_first_run(a, q->asking_call);
     a->asks_ns = es->fx->now.mono_ns;
     q->rpc.chain = is_in_transaction(q) && a->participates_in != 0 ? a->participates_in : a->chain;
     while (q->rpc.chain == 0)
@@ -304,10 +305,10 @@ static struct question *question_at(struct list *l)
 /* Returns the first question that is to be sent, and can be, or is over; NULL: there is none. */
 static struct question *next_question(const struct entities *es)
 {
-    struct list *l = es->errands->questions.next;
+    struct list *l = es->invocations->questions.next;
     /* The analyser does not see that what is freed has been taken out of the list. */
     /* NOLINTNEXTLINE(clang-analyzer-unix.Malloc) */
-    for (; l != &es->errands->questions && !question_at(l)->sent; l = l->next) {
+    for (; l != &es->invocations->questions && !question_at(l)->sent; l = l->next) {
         struct question *q = question_at(l);
         if (is_over(q) || may_leave(q))
             return q;
@@ -315,12 +316,12 @@ static struct question *next_question(const struct entities *es)
     return NULL;
 }
 
-bool errands__have_questions(const struct entities *es)
+bool invocations__have_questions(const struct entities *es)
 {
     return next_question(es) != NULL;
 }
 
-void errands__send_questions(struct entities *es)
+void invocations__send_questions(struct entities *es)
 {
     struct question *q;
     while ((q = next_question(es)) != NULL) {
@@ -333,9 +334,9 @@ void errands__send_questions(struct entities *es)
 
 /* ---- being answered ---- */
 
-void errands__forget_questions(struct entities *es, struct worker_entity *a)
+void invocations__forget_questions(struct entities *es, struct worker_entity *a)
 {
-    for (struct list *l = es->errands->questions.next, *next; a->questions_n > 0; l = next) {
+    for (struct list *l = es->invocations->questions.next, *next; a->questions_n > 0; l = next) {
         struct question *q = question_at(l);
         next = l->next;
         if (q->worker_entity != a)
@@ -349,9 +350,9 @@ void errands__forget_questions(struct entities *es, struct worker_entity *a)
     }
 }
 
-void errands__forget_task_questions(struct entities *es, struct attempt *a)
+void invocations__forget_task_questions(struct entities *es, struct attempt *a)
 {
-    for (struct list *l = es->errands->questions.next; a->questions_n > 0; l = l->next) {
+    for (struct list *l = es->invocations->questions.next; a->questions_n > 0; l = l->next) {
         if (question_at(l)->attempt != a)
             continue;
         question_at(l)->attempt = NULL;
@@ -382,9 +383,10 @@ static void take_reply(struct entities *es, struct question *q)
         answer(es, q, node_error(TROUPE_INTERNAL, why));
 }
 
-struct runtime_request *errands_take_answers(struct entities *es, struct runtime_request *replies)
+struct runtime_request *invocations_take_answers(struct entities *es,
+                                                 struct runtime_request *replies)
 {
-    if (list_is_empty(&es->errands->questions)) /* nearly always */
+    if (list_is_empty(&es->invocations->questions)) /* nearly always */
         return replies;
     struct runtime_request *others = NULL, **tail = &others;
     for (struct runtime_request *r = replies, *next; r != NULL; r = next) {
@@ -403,11 +405,11 @@ struct runtime_request *errands_take_answers(struct entities *es, struct runtime
     return others;
 }
 
-void errands__close_questions(struct entities *es)
+void invocations__close_questions(struct entities *es)
 {
-    if (es->errands == NULL)
+    if (es->invocations == NULL)
         return;
-    for (struct list *l = es->errands->questions.next, *next; l != &es->errands->questions;
+    for (struct list *l = es->invocations->questions.next, *next; l != &es->invocations->questions;
          l = next) {
         next = l->next;
         free_question(es, question_at(l));
@@ -416,16 +418,17 @@ void errands__close_questions(struct entities *es)
 
 /* ---- circles ---- */
 
-/* Looks at questions of errands that were given up, too: the errand is asked again, and so will be
- * its question, behind the one that comes back now. */
-bool errands__is_circle(const struct entities *es, const struct entity *e, const struct message *m)
+/* Looks at questions of invocations that were given up, too: the invocation is asked again, and so
+ * will be its question, behind the one that comes back now. */
+bool invocations__is_circle(const struct entities *es, const struct entity *e,
+                            const struct message *m)
 {
     uint64_t chain = m->type == MESSAGE_REQUEST ? m->request->rpc->chain : 0;
     if (chain == 0 || es->kinds->all[e->kind].worker == NULL || e->phase != ENTITY_ACTIVE)
         return false;
     const struct worker_entity *a = e->state;
-    for (struct list *l = es->errands->questions.next;
-         a->questions_n > 0 && l != &es->errands->questions; l = l->next) {
+    for (struct list *l = es->invocations->questions.next;
+         a->questions_n > 0 && l != &es->invocations->questions; l = l->next) {
         if (question_at(l)->worker_entity == a && question_at(l)->rpc.chain == chain)
             return true;
     }

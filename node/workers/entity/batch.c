@@ -8,16 +8,16 @@
 #include "node/entities/dedup/trial.h"
 #include "node/entities/rollback/savepoint.h"
 #include "node/plans/entity/planning.h"
-#include "node/workers/entity/errand.h"
+#include "node/workers/entity/invocation.h"
 
 enum { PAUSE_RESULTS = 4096 }; /* so that at most 1 call in 64 runs twice */
 
-_Static_assert(ERRAND_CALLS_MAX <= 64, "worker_entity.joins has a bit for each call");
+_Static_assert(INVOCATION_CALLS_MAX <= 64, "worker_entity.joins has a bit for each call");
 
 struct batch {
     struct worker_entity *a;
-    struct errand_result *results;
-    struct message *calls[ERRAND_CALLS_MAX];
+    struct invocation_result *results;
+    struct message *calls[INVOCATION_CALLS_MAX];
     uint32_t n;
     enum troupe_outcome keep;
 };
@@ -43,15 +43,15 @@ static bool takes_batches(const struct worker_entity *a)
 }
 
 /* Calls with different durability stay apart, so that none waits longer than it has to. */
-bool errands__may_batch(const struct worker_entity *a, const struct message *previous,
-                        const struct message *m)
+bool invocations__may_batch(const struct worker_entity *a, const struct message *previous,
+                            const struct message *m)
 {
     return is_batchable(a, m) && is_batchable(a, previous) && a->unbatched_n == 0 &&
            takes_batches(a) && m->ack == previous->ack &&
            ((flags_of(a, m) ^ flags_of(a, previous)) & TROUPE_METHOD_DURABLE) == 0;
 }
 
-void errands__pause_batches(struct worker_entity *a)
+void invocations__pause_batches(struct worker_entity *a)
 {
     a->unbatched_n = PAUSE_RESULTS;
 }
@@ -61,14 +61,15 @@ void errands__pause_batches(struct worker_entity *a)
 /* Sets b->n and b->keep. Returns whether the batch ends with a state that can be saved. */
 static bool find_end(struct batch *b, uint32_t results_n)
 {
-    while (b->n < results_n && b->results[b->n].what == ERRAND_BATCHED)
+    while (b->n < results_n && b->results[b->n].what == INVOCATION_BATCHED)
         b->n++;
     if (b->n == results_n)
         return false;
-    const struct errand_result *last = &b->results[b->n++];
+    const struct invocation_result *last = &b->results[b->n++];
     b->keep = last->keep;
-    return last->what == ERRAND_WORKED && (b->keep == TROUPE_DURABLE || b->keep == TROUPE_DIRTY) &&
-           last->state.len > 0 && last->state.len <= b->a->es->self->config.state_bytes_max;
+    return last->what == INVOCATION_WORKED &&
+           (b->keep == TROUPE_DURABLE || b->keep == TROUPE_DIRTY) && last->state.len > 0 &&
+           last->state.len <= b->a->es->self->config.state_bytes_max;
 }
 
 /* Sets b->calls. Returns whether they all still wait, and were offered as one batch. */
@@ -76,16 +77,16 @@ static bool find_calls(struct batch *b)
 {
     struct worker_entity *a = b->a;
     struct list *mailbox = &a->e->mailbox, *previous = mailbox;
-    if (a->todo != 0 || a->taken_n + b->n > a->errand.calls_n)
+    if (a->todo != 0 || a->taken_n + b->n > a->invocation.calls_n)
         return false;
     for (uint32_t i = 0; i < b->n; i++, previous = previous->next) {
         if (previous->next == mailbox || (i > 0 && (a->joins >> (a->taken_n + i) & 1) == 0))
             return false;
         struct message *m = LIST_ENTRY(previous->next, struct message, link);
-        if (m->errand != errands__mark(a, a->taken_n + i))
+        if (m->invocation != invocations__mark(a, a->taken_n + i))
             return false;
         if (m->detached)
-            errands__attach_retry(a, m);
+            invocations__attach_retry(a, m);
         b->calls[i] = LIST_ENTRY(previous->next, struct message, link);
         if (b->calls[i]->ack != b->calls[0]->ack)
             return false;
@@ -125,7 +126,7 @@ static bool try_calls(const struct batch *b, struct troupe_ctx *ctx)
         ctx->m = b->calls[i];
         ctx->letters_n = 0; /* SENDS_MAX is per call */
         works = dedup_trial__add(ctx, b->results[i].reply) &&
-                errands__try_effects(ctx, b->a, b->results[i].effects);
+                invocations__try_effects(ctx, b->a, b->results[i].effects);
     }
     ctx->m = NULL;
     return works;
@@ -159,7 +160,8 @@ static bool try_batch(struct batch *b)
     return works && undone;
 }
 
-uint32_t errands__open_batch(struct worker_entity *a, struct errand_result *results, uint32_t n)
+uint32_t invocations__open_batch(struct worker_entity *a, struct invocation_result *results,
+                                 uint32_t n)
 {
     struct batch b = {.a = a, .results = results};
     if (!takes_batches(a) || !find_end(&b, n) || !find_calls(&b) || !are_sends_new(&b) ||
@@ -169,7 +171,7 @@ uint32_t errands__open_batch(struct worker_entity *a, struct errand_result *resu
     results[0].index_rows = results[b.n - 1].index_rows;
     results[b.n - 1].state = troupe_bytes(NULL, 0);
     for (uint32_t i = 0; i < b.n; i++) {
-        results[i].what = ERRAND_WORKED;
+        results[i].what = INVOCATION_WORKED;
         results[i].keep = b.keep;
     }
     return b.n;

@@ -1,9 +1,9 @@
-/* The callers of an errand's calls: what the worker is told of them, and on whose behalf a handler
- * asks another entity. The calls of one errand may be of many users. */
+/* The callers of an invocation's calls: what the worker is told of them, and on whose behalf a
+ * handler asks another entity. The calls of one invocation may be of many users. */
 #include <stdlib.h>
 
 #include "common/base/utf8.h"
-#include "node/workers/entity/errand.h"
+#include "node/workers/entity/invocation.h"
 
 /* ---- telling the worker ---- */
 
@@ -14,7 +14,7 @@ static bool is_object(struct troupe_bytes text)
     return utf8_is_valid(text) && json_is_value(text, &value) && value.data[0] == '{';
 }
 
-void errands__put_caller(struct json_text *t, struct troupe_bytes behalf, bool on_behalf)
+void invocations__put_caller(struct json_text *t, struct troupe_bytes behalf, bool on_behalf)
 {
     struct troupe_caller c = behalf_read(behalf);
     json_text_put_literal(t, ",{\"name\":");
@@ -33,7 +33,7 @@ void errands__put_caller(struct json_text *t, struct troupe_bytes behalf, bool o
     json_text_put_literal(t, on_behalf ? ",\"on_behalf\":true}" : "}");
 }
 
-bool errands__same_caller(const struct message *a, const struct message *b)
+bool invocations__same_caller(const struct message *a, const struct message *b)
 {
     if (message_is_on_behalf(a) != message_is_on_behalf(b))
         return false;
@@ -48,24 +48,24 @@ bool errands__same_caller(const struct message *a, const struct message *b)
 
 /* ---- questions ---- */
 
-/* Returns the message that is call i of the errand; NULL: it has left the mailbox. */
+/* Returns the message that is call i of the invocation; NULL: it has left the mailbox. */
 static const struct message *message_at(const struct worker_entity *a, uint32_t i)
 {
     const struct list *mailbox = &a->e->mailbox;
     struct list *l = mailbox->next;
     for (uint32_t n = 0; l != mailbox && n <= i; l = l->next, n++) {
         const struct message *m = LIST_ENTRY(l, struct message, link);
-        if (m->errand == errands__mark(a, i))
+        if (m->invocation == invocations__mark(a, i))
             return m;
     }
     return NULL;
 }
 
-bool errands__origin_of(const struct worker_entity *a, uint64_t i, uint8_t room[BEHALF_BYTES_MAX],
-                        struct info_origin *origin)
+bool invocations__origin_of(const struct worker_entity *a, uint64_t i,
+                            uint8_t room[BEHALF_BYTES_MAX], struct info_origin *origin)
 {
     *origin = (struct info_origin){0};
-    if (i >= a->errand.calls_n)
+    if (i >= a->invocation.calls_n)
         return false;
     if (i < (uint64_t)__builtin_popcount(a->todo)) /* `upgrade` and `start` */
         return true;
@@ -79,18 +79,18 @@ bool errands__origin_of(const struct worker_entity *a, uint64_t i, uint8_t room[
     return m != NULL;
 }
 
-struct troupe_bytes errands__behalf_of(const struct worker_entity *a, uint64_t call,
-                                       uint8_t room[BEHALF_BYTES_MAX])
+struct troupe_bytes invocations__behalf_of(const struct worker_entity *a, uint64_t call,
+                                           uint8_t room[BEHALF_BYTES_MAX])
 {
     const struct list *mailbox = &a->e->mailbox;
-    bool is_alone = a->errand.calls_n == 1 && a->todo == 0;
-    if (errands__is_todo(a, call))
+    bool is_alone = a->invocation.calls_n == 1 && a->todo == 0;
+    if (invocations__is_todo(a, call))
         return troupe_bytes(NULL, 0);
     if (a->info != NULL)
         return a->origin->behalf;
     for (struct list *l = mailbox->next; l != mailbox; l = l->next) {
         const struct message *m = LIST_ENTRY(l, struct message, link);
-        if (!errands__is_in_errand(a, m))
+        if (!invocations__is_in_invocation(a, m))
             break;
         if (is_alone || m->random == call)
             return message_behalf(m, room);
@@ -106,7 +106,7 @@ struct call_trace {
     struct trace_context trace;
 };
 
-void errands__keep_trace(struct worker_entity *a, const struct message *m)
+void invocations__keep_trace(struct worker_entity *a, const struct message *m)
 {
     struct troupe_bytes text = message_trace(m);
     struct call_trace *kept = text.len == 0 ? NULL : malloc(sizeof *kept);
@@ -116,15 +116,15 @@ void errands__keep_trace(struct worker_entity *a, const struct message *m)
     a->traces = kept;
 }
 
-void errands__forget_traces(struct worker_entity *a)
+void invocations__forget_traces(struct worker_entity *a)
 {
     for (struct call_trace *kept; (kept = a->traces) != NULL; free(kept))
         a->traces = kept->next;
 }
 
-struct trace_context errands__trace_of(const struct worker_entity *a, uint64_t call)
+struct trace_context invocations__trace_of(const struct worker_entity *a, uint64_t call)
 {
-    bool is_alone = a->errand.calls_n == 1 && a->todo == 0;
+    bool is_alone = a->invocation.calls_n == 1 && a->todo == 0;
     if (a->info != NULL && is_alone)
         return a->origin->trace;
     for (const struct call_trace *kept = a->traces; kept != NULL; kept = kept->next) {

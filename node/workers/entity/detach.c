@@ -6,12 +6,12 @@
  * receives the result. A retry that is waiting by then takes the result over; a later one finds it
  * in the deduplication window.
  *
- * A copy lives only as long as its errand, and is never sent to a worker or another node. An errand
- * that has only detached read calls left is cancelled. */
+ * A copy lives only as long as its invocation, and is never sent to a worker or another node. An
+ * invocation that has only detached read calls left is cancelled. */
 #include <stdlib.h>
 
 #include "node/entities/dedup/scope.h"
-#include "node/workers/entity/errand.h"
+#include "node/workers/entity/invocation.h"
 
 enum { RECENT_MAX = 256 };
 
@@ -40,24 +40,24 @@ static bool is_deduplicated(const struct entities *es, const struct message *m)
 
 /* ---- attempts of the same call ---- */
 
-/* A started call's `random` is its identity, unless errands__draw has bound it. */
+/* A started call's `random` is its identity, unless invocations__draw has bound it. */
 static bool has_identity(const struct entities *es, const struct message *started,
                          uint64_t identity)
 {
     if (!es->kinds->all[started->kind].binds_call_keys)
         return started->random == identity;
-    return identity != 0 && errands__identity(started) == identity;
+    return identity != 0 && invocations__identity(started) == identity;
 }
 
-const struct message *errands__earlier_attempt(const struct worker_entity *a,
-                                               const struct message *m)
+const struct message *invocations__earlier_attempt(const struct worker_entity *a,
+                                                   const struct message *m)
 {
     const struct list *mailbox = &a->e->mailbox;
     if (mailbox->next == &m->link || !is_deduplicated(a->es, m))
         return NULL;
-    uint64_t identity = errands__identity(m);
-    for (struct list *l = mailbox->next; l != &m->link && errands__is_in_errand(a, message_at(l));
-         l = l->next) {
+    uint64_t identity = invocations__identity(m);
+    for (struct list *l = mailbox->next;
+         l != &m->link && invocations__is_in_invocation(a, message_at(l)); l = l->next) {
         if (message_at(l)->method == m->method && has_identity(a->es, message_at(l), identity))
             return message_at(l);
     }
@@ -75,8 +75,8 @@ static struct message *find_retry(const struct worker_entity *a, const struct me
     for (uint32_t n = 0; n < RECENT_MAX && l != &copy->link; n++, l = l->prev) {
         struct message *m = message_at(l);
         if ((m->type == MESSAGE_REQUEST || m->type == MESSAGE_CALL) && m->method == copy->method &&
-            !errands__is_in_errand(a, m) && has_identity(a->es, copy, errands__identity(m)) &&
-            scope__is_shared(a->es, m, copy))
+            !invocations__is_in_invocation(a, m) &&
+            has_identity(a->es, copy, invocations__identity(m)) && scope__is_shared(a->es, m, copy))
             first = m;
     }
     return first;
@@ -88,13 +88,13 @@ static void inherit_start(struct message *retry, const struct message *started)
     retry->started_at = started->started_at;
 }
 
-void errands__attach_retry(struct worker_entity *a, struct message *copy)
+void invocations__attach_retry(struct worker_entity *a, struct message *copy)
 {
     struct message *retry = find_retry(a, copy);
     if (retry == NULL)
         return;
     inherit_start(retry, copy);
-    retry->errand = copy->errand;
+    retry->invocation = copy->invocation;
     retry->random = copy->random;
     list_remove(&retry->link);
     list_push(&copy->link, &retry->link);
@@ -161,8 +161,8 @@ static void detach(struct worker_entity *a, struct message *m)
     a->detached = d;
 }
 
-void errands__free_detached(struct entities *es, const struct worker_entity *a,
-                            struct detached_call *all)
+void invocations__free_detached(struct entities *es, const struct worker_entity *a,
+                                struct detached_call *all)
 {
     for (struct detached_call *d = all, *next; d != NULL; d = next) {
         struct message *copy = d->request.calls;
@@ -178,29 +178,30 @@ void errands__free_detached(struct entities *es, const struct worker_entity *a,
 
 /* ---- deadlines ---- */
 
-/* Cancels the errand if it has only detached reads. An errand with a `start` or `upgrade` is
- * cancelled only once, because impatient readers could otherwise keep the entity from starting. */
+/* Cancels the invocation if it has only detached reads. An invocation with a `start` or `upgrade`
+ * is cancelled only once, because impatient readers could otherwise keep the entity from starting.
+ */
 static void cancel_unwanted(struct worker_entity *a)
 {
     const struct list *mailbox = &a->e->mailbox;
-    if (a->todo != 0 && a->errand.again)
+    if (a->todo != 0 && a->invocation.again)
         return;
-    for (struct list *l = mailbox->next; l != mailbox && errands__is_in_errand(a, message_at(l));
-         l = l->next) {
+    for (struct list *l = mailbox->next;
+         l != mailbox && invocations__is_in_invocation(a, message_at(l)); l = l->next) {
         if (!message_at(l)->detached || !has_flag(a->es, message_at(l), TROUPE_METHOD_READ))
             return;
     }
-    errand_recall(a->es->workers, &a->errand);
-    a->errand.again = a->todo != 0;
-    errands__forget_detached(a);
-    errands__want(a->es, a->e);
+    invocation_recall(a->es->workers, &a->invocation);
+    a->invocation.again = a->todo != 0;
+    invocations__forget_detached(a);
+    invocations__want(a->es, a->e);
 }
 
 static void answer_running(struct entities *es, struct message *m)
 {
     uint32_t timeout_ms = m->request->rpc->timeout_ms;
     message_unlink(es->calls, m);
-    bool has_id = is_deduplicated(es, m) && errands__identity(m) != 0;
+    bool has_id = is_deduplicated(es, m) && invocations__identity(m) != 0;
     if (has_flag(es, m, TROUPE_METHOD_READ))
         request_fail(es->calls, m, TROUPE_DEADLINE_EXCEEDED,
                      "the read method did not finish within %u ms; this entity is unchanged",
@@ -225,7 +226,7 @@ static bool answer_finished(struct entities *es, const struct entity *e, struct 
     return true;
 }
 
-bool errands_expire_started(struct entities *es, struct message *m)
+bool invocations_expire_started(struct entities *es, struct message *m)
 {
     if (m->mailbox_n == NULL || es->kinds->all[m->kind].worker == NULL ||
         method_is_built_in(m->method))
@@ -235,11 +236,11 @@ bool errands_expire_started(struct entities *es, struct message *m)
         return false;
     struct worker_entity *a = e->state;
     const struct message *started =
-        errands__is_in_errand(a, m) ? m : errands__earlier_attempt(a, m);
+        invocations__is_in_invocation(a, m) ? m : invocations__earlier_attempt(a, m);
     if (started == NULL)
         return answer_finished(es, e, m);
     inherit_start(m, started);
-    if (!errand_is_sent(&a->errand))
+    if (!invocation_is_sent(&a->invocation))
         return false;
     if (started == m)
         detach(a, m);

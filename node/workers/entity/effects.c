@@ -13,7 +13,7 @@
 #include "node/tasks/tasks_impl.h"
 #include "node/transactions/entity/locks_impl.h"
 #include "node/workers/entity/entries.h"
-#include "node/workers/entity/errand.h"
+#include "node/workers/entity/invocation.h"
 #include "proto/json/json.h"
 
 struct reader {
@@ -21,7 +21,7 @@ struct reader {
     struct worker_entity *a;
     struct json_scan s;
     char *why;     /* WORKER_WHY_BYTES */
-    bool is_trial; /* see errands__try_effects */
+    bool is_trial; /* see invocations__try_effects */
     bool has_nul;
     unsigned classes; /* the effects to run; bits of enum effect_class */
 };
@@ -82,9 +82,9 @@ static struct troupe_bytes value(struct reader *r)
 
 /* ---- messages to other entities ---- */
 
-int errands__convert(const struct entities *es, struct arena *arena, struct troupe_bytes kind,
-                     struct troupe_bytes method, struct troupe_bytes *payload,
-                     char why[WORKER_WHY_BYTES])
+int invocations__convert(const struct entities *es, struct arena *arena, struct troupe_bytes kind,
+                         struct troupe_bytes method, struct troupe_bytes *payload,
+                         char why[WORKER_WHY_BYTES])
 {
     const struct kind *k = kinds_named(es->kinds, kind);
     int at = k == NULL ? -1 : kind_method(k, method);
@@ -116,10 +116,10 @@ static int convert(struct reader *r, const char *kind, const char *method,
                    struct troupe_bytes *payload)
 {
     struct entities *es = r->ctx->es;
-    int rc = errands__convert(es, &es->scratch, troupe_bytes_of(kind), troupe_bytes_of(method),
-                              payload, r->why);
+    int rc = invocations__convert(es, &es->scratch, troupe_bytes_of(kind), troupe_bytes_of(method),
+                                  payload, r->why);
     if (rc == 0)
-        errands__note_recipient(r->a, troupe_bytes_of(kind), troupe_bytes_of(method));
+        invocations__note_recipient(r->a, troupe_bytes_of(kind), troupe_bytes_of(method));
     return rc;
 }
 
@@ -139,7 +139,7 @@ static int run_send(struct reader *r)
         return rc;
     rc = troupe_send(r->ctx, kind, troupe_bytes_of(id), method, payload, delay_ms);
     if (rc != 0)
-        errands__why_not_sent(r->ctx, &MESSAGE(kind, id, method, payload), delay_ms, r->why);
+        invocations__why_not_sent(r->ctx, &MESSAGE(kind, id, method, payload), delay_ms, r->why);
     return rc;
 }
 
@@ -152,7 +152,7 @@ static int run_cast(struct reader *r)
         return rc;
     rc = troupe_cast(r->ctx, kind, troupe_bytes_of(id), method, payload);
     if (rc != 0)
-        errands__why_not_cast(r->ctx, &MESSAGE(kind, id, method, payload), rc, r->why);
+        invocations__why_not_cast(r->ctx, &MESSAGE(kind, id, method, payload), rc, r->why);
     return rc;
 }
 
@@ -168,8 +168,8 @@ static int run_also(struct reader *r)
     int rc = r->s.failed ? 0 : convert(r, kind, method, &payload);
     if (rc != 0 || r->s.failed)
         return rc;
-    if (errands__has_asked_to_write(r->a))
-        locks__spoil(r->ctx, TROUPE_FAILED_PRECONDITION, ERRAND_NO_ASK);
+    if (invocations__has_asked_to_write(r->a))
+        locks__spoil(r->ctx, TROUPE_FAILED_PRECONDITION, INVOCATION_NO_ASK);
     struct participant *p = r->ctx->participant;
     uint32_t at = p->added_n;
     rc = troupe_also(r->ctx, kind, troupe_bytes_of(id), method, payload);
@@ -185,7 +185,7 @@ static int run_also(struct reader *r)
 /* Returns what the call that a timer or reminder leads to will be known by. */
 static uint64_t number_for(const struct reader *r, const char *name)
 {
-    return errands__mix(r->a->random, name_text_hash(troupe_bytes_of(name)), r->a->e->hash);
+    return invocations__mix(r->a->random, name_text_hash(troupe_bytes_of(name)), r->a->e->hash);
 }
 
 static enum troupe_catch_up catch_up(struct reader *r)
@@ -200,7 +200,7 @@ static enum troupe_catch_up catch_up(struct reader *r)
  * plain interval. */
 static bool is_fixed(struct reader *r, const struct reminder_spec *spec)
 {
-    enum { ERRAND_MS_MAX = 60000 };
+    enum { INVOCATION_MS_MAX = 60000 };
     struct json_scan ahead = r->s;
     bool flag;
     if (json_scan_next(&ahead, ']') && json_scan_bool(&ahead, &flag)) {
@@ -208,7 +208,7 @@ static bool is_fixed(struct reader *r, const struct reminder_spec *spec)
         return flag;
     }
     uint64_t plain_ms = r->ctx->es->fx->now.wall_ms + spec->period_ms;
-    return spec->due_ms > plain_ms || plain_ms - spec->due_ms > ERRAND_MS_MAX;
+    return spec->due_ms > plain_ms || plain_ms - spec->due_ms > INVOCATION_MS_MAX;
 }
 
 static int run_remind(struct reader *r)
@@ -222,8 +222,8 @@ static int run_remind(struct reader *r)
     spec.tag = number_for(r, spec.name);
     int rc = r->s.failed ? 0 : api__remind(r->ctx, &spec);
     if (rc != 0)
-        errands__why_no_reminder(r->ctx, spec.name, spec.due_ms, spec.period_ms, spec.payload,
-                                 r->why);
+        invocations__why_no_reminder(r->ctx, spec.name, spec.due_ms, spec.period_ms, spec.payload,
+                                     r->why);
     return rc;
 }
 
@@ -236,7 +236,7 @@ static int run_schedule(struct reader *r)
     spec.payload = value(r);
     int rc = r->s.failed ? 0 : api__remind_cron(r->ctx, spec, cron, zone, why);
     if (rc != 0 && why[0] == '\0')
-        errands__why_no_reminder(r->ctx, name, 0, 0, spec.payload, r->why);
+        invocations__why_no_reminder(r->ctx, name, 0, 0, spec.payload, r->why);
     else if (rc != 0)
         snprintf(r->why, WORKER_WHY_BYTES, "cannot set the reminder '%.*s': %s",
                  (int)utf8_cut(troupe_bytes_of(name), SHOWN_REMINDER_BYTES), name, why);
@@ -265,7 +265,7 @@ static int run_timer(struct reader *r)
     if (rc == 0 && !r->s.failed)
         timers__named(r->ctx->e->extra, name)->tag = number_for(r, name);
     if (rc != 0)
-        errands__why_no_timer(r->ctx, name, payload, r->why);
+        invocations__why_no_timer(r->ctx, name, payload, r->why);
     return rc;
 }
 
@@ -294,22 +294,22 @@ static int run_cancel_task(struct reader *r)
 
 static int run_put(struct reader *r)
 {
-    return errands__write_entry(r->ctx, r->a, ENTRY_PUT, &r->s, r->why);
+    return invocations__write_entry(r->ctx, r->a, ENTRY_PUT, &r->s, r->why);
 }
 
 static int run_remove(struct reader *r)
 {
-    return errands__write_entry(r->ctx, r->a, ENTRY_REMOVE, &r->s, r->why);
+    return invocations__write_entry(r->ctx, r->a, ENTRY_REMOVE, &r->s, r->why);
 }
 
 static int run_trim(struct reader *r)
 {
-    return errands__write_entry(r->ctx, r->a, ENTRY_TRIM, &r->s, r->why);
+    return invocations__write_entry(r->ctx, r->a, ENTRY_TRIM, &r->s, r->why);
 }
 
 static int run_clear(struct reader *r)
 {
-    return errands__write_entry(r->ctx, r->a, ENTRY_CLEAR, &r->s, r->why);
+    return invocations__write_entry(r->ctx, r->a, ENTRY_CLEAR, &r->s, r->why);
 }
 
 /* ---- topics ---- */
@@ -320,7 +320,7 @@ static int run_publish(struct reader *r)
     struct troupe_bytes event = value(r);
     int rc = r->s.failed ? 0 : troupe_publish(r->ctx, topic, event);
     if (rc != 0)
-        errands__why_not_told(r->ctx, topic, event, rc, r->why);
+        invocations__why_not_told(r->ctx, topic, event, rc, r->why);
     return rc;
 }
 
@@ -344,7 +344,7 @@ static int run_subscribe(struct reader *r)
     const char *topic = text(r);
     int rc = r->s.failed ? 0 : troupe_subscribe(r->ctx, topic);
     if (rc != 0)
-        errands__why_not_subscribed(topic, rc, r->why);
+        invocations__why_not_subscribed(topic, rc, r->why);
     return rc;
 }
 
@@ -385,7 +385,7 @@ static int run_refuse(struct reader *r)
     const struct refusal refusal = {
         .status = status,
         .text = troupe_bytes_of(why),
-        .cause = errands__given_cause(status, cause, false, &r->ctx->es->scratch)};
+        .cause = invocations__given_cause(status, cause, false, &r->ctx->es->scratch)};
     struct error_room room;
     if (!r->s.failed)
         api__fail_deferred(r->ctx, later, api__refusal(&refusal, &room));
@@ -465,7 +465,7 @@ static int run_one(struct reader *r, const char *name)
     return TROUPE_EMALFORMED;
 }
 
-unsigned errands__classes_of(struct troupe_bytes effects)
+unsigned invocations__classes_of(struct troupe_bytes effects)
 {
     struct json_scan s = json_scan(effects);
     struct troupe_bytes name, more;
@@ -517,21 +517,21 @@ static int run_all(struct troupe_ctx *ctx, struct worker_entity *a, struct troup
     return r.s.failed ? TROUPE_EMALFORMED : 0;
 }
 
-int errands__run_effects(struct troupe_ctx *ctx, struct worker_entity *a,
-                         struct troupe_bytes effects, char why[WORKER_WHY_BYTES])
+int invocations__run_effects(struct troupe_ctx *ctx, struct worker_entity *a,
+                             struct troupe_bytes effects, char why[WORKER_WHY_BYTES])
 {
     return run_all(ctx, a, effects, ~0U, false, why);
 }
 
-int errands__run_some_effects(struct troupe_ctx *ctx, struct worker_entity *a,
-                              struct troupe_bytes effects, unsigned classes,
-                              char why[WORKER_WHY_BYTES])
+int invocations__run_some_effects(struct troupe_ctx *ctx, struct worker_entity *a,
+                                  struct troupe_bytes effects, unsigned classes,
+                                  char why[WORKER_WHY_BYTES])
 {
     return run_all(ctx, a, effects, classes, false, why);
 }
 
-bool errands__try_effects(struct troupe_ctx *ctx, struct worker_entity *a,
-                          struct troupe_bytes effects)
+bool invocations__try_effects(struct troupe_ctx *ctx, struct worker_entity *a,
+                              struct troupe_bytes effects)
 {
     char why[WORKER_WHY_BYTES];
     return run_all(ctx, a, effects, ~0U, true, why) == 0;

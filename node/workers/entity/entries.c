@@ -7,10 +7,10 @@
 #include "node/ops/entity/replace.h"
 #include "node/workers/entity/announced.h"
 
-void errands__put_bounds(const struct worker_entity *a, struct json_text *t)
+void invocations__put_bounds(const struct worker_entity *a, struct json_text *t)
 {
     const struct troupe_kind *def = &a->declared->kind;
-    const char *comma = "", *offered = errands__offered_bounds(a->e);
+    const char *comma = "", *offered = invocations__offered_bounds(a->e);
     json_text_put_literal(t, ",");
     if (offered != NULL) {
         json_text_put_literal(t, offered);
@@ -93,8 +93,8 @@ static bool read_write(struct arguments *args, const struct worker_entity *a, st
            (json_scan_next(args->s, ']') && json_scan_value(args->s, &w->value));
 }
 
-int errands__write_entry(struct troupe_ctx *ctx, const struct worker_entity *a, enum entry_op op,
-                         struct json_scan *s, char why[WORKER_WHY_BYTES])
+int invocations__write_entry(struct troupe_ctx *ctx, const struct worker_entity *a,
+                             enum entry_op op, struct json_scan *s, char why[WORKER_WHY_BYTES])
 {
     struct arguments args = {.s = s, .arena = &ctx->es->scratch};
     struct entry_write w = {.op = op, .version = a->declared->kind.state_version};
@@ -114,7 +114,7 @@ int errands__write_entry(struct troupe_ctx *ctx, const struct worker_entity *a, 
 static bool waits(const struct entity *e, const struct entry_query *q)
 {
     const struct worker_entity *a = e->state;
-    return a->errand.number == q->ids[0];
+    return a->invocation.number == q->ids[0];
 }
 
 static void refuse(struct worker_entity *a, const struct entry_query *q, enum troupe_status status,
@@ -122,7 +122,7 @@ static void refuse(struct worker_entity *a, const struct entry_query *q, enum tr
 {
     char why[WORKER_WHY_BYTES];
     explain(why, "read", q->name, reason);
-    workers_answer(a->es->workers, &a->errand, q->ids[1], node_error(status, why));
+    workers_answer(a->es->workers, &a->invocation, q->ids[1], node_error(status, why));
 }
 
 /* Returns false for an entry that is not JSON, such as one from a kind in C. */
@@ -166,7 +166,7 @@ static void deliver(struct entities *es, struct entity *e, const struct entry_qu
     else if (t.is_full)
         refuse(a, q, TROUPE_RESOURCE_EXHAUSTED, "the node is out of memory");
     else
-        workers_answer(es->workers, &a->errand, q->ids[1],
+        workers_answer(es->workers, &a->invocation, q->ids[1],
                        (struct rpc_error){.text = troupe_bytes(t.data, t.len)});
     arena_rewind(&es->scratch);
 }
@@ -193,17 +193,17 @@ static bool read_query(struct arguments *args, const struct worker_entity *a, st
     return json_scan_next(args->s, ']') && json_scan_bool(args->s, &q->range.reverse);
 }
 
-bool errands__reads(void *entities, struct errand *r, uint64_t number, struct json_scan *s)
+bool invocations__reads(void *entities, struct invocation *r, uint64_t number, struct json_scan *s)
 {
     static const struct entry_reader reader = {.uses_cache = true, .waits = waits, .done = deliver};
-    struct worker_entity *a = LIST_ENTRY(r, struct worker_entity, errand);
+    struct worker_entity *a = LIST_ENTRY(r, struct worker_entity, invocation);
     struct entry_query q = {.reader = &reader, .ids = {r->number, number}};
     struct arena arena;
     const char *why;
     arena_init(&arena, 0, 0);
     struct arguments args = {.s = s, .arena = &arena};
     bool is_valid = read_query(&args, a, &q);
-    if (errands__offered_bounds(a->e) != NULL) { /* an import replaces the current entries */
+    if (invocations__offered_bounds(a->e) != NULL) { /* an import replaces the current entries */
         q.key = troupe_bytes(NULL, 0);
         q.range.limit = 0;
     }

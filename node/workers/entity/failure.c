@@ -5,11 +5,11 @@
 
 #include "common/base/utf8.h"
 #include "node/entities/run/results.h"
-#include "node/workers/entity/errand.h"
+#include "node/workers/entity/invocation.h"
 
 enum {
-    ASKS_MAX = 4 * ERRAND_CALLS_MAX, /* recorded per errand */
-    ASK_ID_BYTES = 48,               /* a longer id is cut */
+    ASKS_MAX = 4 * INVOCATION_CALLS_MAX, /* recorded per invocation */
+    ASK_ID_BYTES = 48,                   /* a longer id is cut */
     ASK_NAME_BYTES = 2 * NAME_KIND_BYTES_MAX + ASK_ID_BYTES + 8,
     NAMES_BYTES = 200, /* of the list in one error */
 };
@@ -35,7 +35,7 @@ static char *put(char *to, struct troupe_bytes text, size_t max, char after)
     return to + 1;
 }
 
-void errands__note_ask(struct worker_entity *a, uint64_t call, const struct rpc_call *ask)
+void invocations__note_ask(struct worker_entity *a, uint64_t call, const struct rpc_call *ask)
 {
     if (ask->kind.len > NAME_KIND_BYTES_MAX || ask->method.len > NAME_KIND_BYTES_MAX)
         return; /* routing refuses the ask */
@@ -58,7 +58,7 @@ void errands__note_ask(struct worker_entity *a, uint64_t call, const struct rpc_
     a->asks = made;
 }
 
-void errands__forget_asks(struct worker_entity *a)
+void invocations__forget_asks(struct worker_entity *a)
 {
     while (a->asks != NULL) {
         struct ask_made *made = a->asks;
@@ -69,7 +69,7 @@ void errands__forget_asks(struct worker_entity *a)
 
 static bool is_own(const struct worker_entity *a, const struct ask_made *made)
 {
-    return made->call == 0 || made->call == a->random || a->errand.calls_n == 1;
+    return made->call == 0 || made->call == a->random || a->invocation.calls_n == 1;
 }
 
 /* Lists the running call's asks, oldest first. Returns false if the list may be incomplete. */
@@ -88,7 +88,7 @@ static bool list_asks(const struct worker_entity *a, char names[NAMES_BYTES])
     return n == 0 && (a->asks == NULL || a->asks->count <= ASKS_MAX);
 }
 
-bool errands__has_asked_to_write(const struct worker_entity *a)
+bool invocations__has_asked_to_write(const struct worker_entity *a)
 {
     for (const struct ask_made *made = a->asks; made != NULL; made = made->next) {
         if (made->writes && (is_own(a, made) || made->count > ASKS_MAX))
@@ -97,36 +97,37 @@ bool errands__has_asked_to_write(const struct worker_entity *a)
     return false;
 }
 
-void errands__describe_rollback(const struct worker_entity *a, char text[ERRAND_ROLLBACK_BYTES])
+void invocations__describe_rollback(const struct worker_entity *a,
+                                    char text[INVOCATION_ROLLBACK_BYTES])
 {
     char names[NAMES_BYTES];
     bool complete = list_asks(a, names);
     const char *more = complete ? "" : names[0] == '\0' ? "other entities" : " and others";
     if (complete && names[0] == '\0')
-        snprintf(text, ERRAND_ROLLBACK_BYTES, "; this entity is unchanged");
+        snprintf(text, INVOCATION_ROLLBACK_BYTES, "; this entity is unchanged");
     else
-        snprintf(text, ERRAND_ROLLBACK_BYTES,
+        snprintf(text, INVOCATION_ROLLBACK_BYTES,
                  "; this entity is unchanged; its calls to %s%s are not rolled back", names, more);
 }
 
 /* ---- exceptions ---- */
 
-bool errands__has_worked(const struct errand_result *r)
+bool invocations__has_worked(const struct invocation_result *r)
 {
-    return r != NULL && r->what == ERRAND_WORKED;
+    return r != NULL && r->what == INVOCATION_WORKED;
 }
 
-void errands__describe_exception(const struct errand_result *r, struct failure *f)
+void invocations__describe_exception(const struct invocation_result *r, struct failure *f)
 {
     f->error_class = r->error_class;
     f->frame = r->error_frame;
     f->stack = r->error_stack;
 }
 
-void errands__note_caught(struct troupe_ctx *ctx, const struct errand_result *r)
+void invocations__note_caught(struct troupe_ctx *ctx, const struct invocation_result *r)
 {
     if (r->error_class.len + r->error_frame.len + r->error_stack.len + r->error_message.len == 0 ||
-        (r->what != ERRAND_WORKED && !r->denied))
+        (r->what != INVOCATION_WORKED && !r->denied))
         return;
     struct provenance from = provenance__of(ctx);
     if (r->span.len > 0)

@@ -1,35 +1,35 @@
 /* Connects workers to the core: see node/entities/features.h. */
 #include "node/workers/entity/entries.h"
-#include "node/workers/entity/errand.h"
+#include "node/workers/entity/invocation.h"
 
 static int init(struct entities *es)
 {
-    size_t bytes = sizeof *es->errands + es->self->config.partitions * sizeof(uint64_t);
-    es->errands = arena_calloc(es->self->arena, 1, bytes);
-    if (es->errands == NULL)
+    size_t bytes = sizeof *es->invocations + es->self->config.partitions * sizeof(uint64_t);
+    es->invocations = arena_calloc(es->self->arena, 1, bytes);
+    if (es->invocations == NULL)
         return TROUPE_ENOMEM;
-    list_init(&es->errands->queue);
-    list_init(&es->errands->questions);
-    es->workers->owner = (struct errand_owner){
+    list_init(&es->invocations->queue);
+    list_init(&es->invocations->questions);
+    es->workers->owner = (struct invocation_owner){
         .owner = es,
-        .write = errands__write,
-        .answered = errands__answered,
-        .declined = errands__declined,
-        .failed = errands__failed,
-        .says = errands__says,
-        .asks = errands__asks,
-        .reads = errands__reads,
-        .declares = errands__declares,
-        .code_changed = errands__code_changed,
+        .write = invocations__write,
+        .answered = invocations__answered,
+        .declined = invocations__declined,
+        .failed = invocations__failed,
+        .says = invocations__says,
+        .asks = invocations__asks,
+        .reads = invocations__reads,
+        .declares = invocations__declares,
+        .code_changed = invocations__code_changed,
     };
     return workers_init(es->workers);
 }
 
-static void send_errands(struct entities *es)
+static void send_invocations(struct entities *es)
 {
     if (es->self->config.programs_n == 0 && list_is_empty(&es->workers->task_workers))
         return;
-    errands__flush(es);
+    invocations__flush(es);
     workers_flush(es->workers);
 }
 
@@ -40,12 +40,12 @@ static uint64_t next_ns(const struct entities *es)
 
 static bool has_work(const struct entities *es)
 {
-    return !list_is_empty(&es->errands->queue) || errands__have_questions(es);
+    return !list_is_empty(&es->invocations->queue) || invocations__have_questions(es);
 }
 
 static void gained(struct entities *es, uint32_t pid)
 {
-    es->errands->again_until_ms[pid] = es->fx->now.wall_ms;
+    es->invocations->again_until_ms[pid] = es->fx->now.wall_ms;
 }
 
 static void forget(struct entities *es, struct entity *e)
@@ -55,9 +55,9 @@ static void forget(struct entities *es, struct entity *e)
 
 const struct feature workers_feature = {
     .init = init,
-    .detach = errands__close_questions, /* they may wait in mailboxes */
-    .resume_work = errands__send_questions,
-    .before_saves = send_errands,
+    .detach = invocations__close_questions, /* they may wait in mailboxes */
+    .resume_work = invocations__send_questions,
+    .before_saves = send_invocations,
     .next_ns = next_ns,
     .has_work = has_work,
     .gained = gained,

@@ -7,7 +7,7 @@
 #include "node/entities/format/format.h"
 #include "node/entities/rollback/savepoint.h"
 #include "node/ops/entity/replace.h"
-#include "node/workers/entity/errand.h"
+#include "node/workers/entity/invocation.h"
 #include "proto/json/hash.h"
 #include "proto/json/scan.h"
 #include "proto/json/type.h"
@@ -102,14 +102,14 @@ static uint32_t saved_bytes(const struct entity *e)
 
 static int restore(const struct savepoint *s, struct troupe_ctx *ctx)
 {
-    return errands__restore(ctx->es, ctx->e, s->state, s->state_version);
+    return invocations__restore(ctx->es, ctx->e, s->state, s->state_version);
 }
 
 static bool run_offer(struct troupe_ctx *ctx, struct offer *o)
 {
-    if (!errands__run_offer(ctx, o))
+    if (!invocations__run_offer(ctx, o))
         return false;
-    if (!o->keeps || errands__keep_offer(ctx, o))
+    if (!o->keeps || invocations__keep_offer(ctx, o))
         return true;
     context__fail(ctx, TROUPE_RESOURCE_EXHAUSTED, "the node has no memory for the state");
     return false;
@@ -129,6 +129,6 @@ const struct state_format format_worker = {
     .peek = peek,
     .saved_bytes = saved_bytes,
     .restore = restore,
-    .knows_offer = errands__know_offer,
+    .knows_offer = invocations__know_offer,
     .run_offer = run_offer,
 };

@@ -1,24 +1,24 @@
 /* Entities keep what a worker is asked for until it has answered, and tell others of it. */
 #include <stdlib.h>
 
-#include "node/workers/entity/errand.h"
+#include "node/workers/entity/invocation.h"
 
-void errands__want(struct entities *es, struct entity *e)
+void invocations__want(struct entities *es, struct entity *e)
 {
-    struct worker_entity *a = errands__worker_entity(es, e);
-    if (list_is_empty(&a->wants) && !errand_is_asked(&a->errand))
-        list_push(&es->errands->queue, &a->wants);
+    struct worker_entity *a = invocations__worker_entity(es, e);
+    if (list_is_empty(&a->wants) && !invocation_is_asked(&a->invocation))
+        list_push(&es->invocations->queue, &a->wants);
 }
 
-void errands__forget_info(struct worker_entity *a)
+void invocations__forget_info(struct worker_entity *a)
 {
     free(a->info);
     a->info = NULL;
 }
 
-bool errands__keep(struct entities *es, struct entity *e, struct message *m)
+bool invocations__keep(struct entities *es, struct entity *e, struct message *m)
 {
-    struct worker_entity *a = errands__worker_entity(es, e);
+    struct worker_entity *a = invocations__worker_entity(es, e);
     m->ran_at = 0;              /* waiting for a worker is queue time */
     if (m->hold != HOLD_NONE) { /* outside of the mailbox, so that other calls go on */
         mixed_hold(es->kinds, m, (enum message_hold)m->hold);
@@ -26,7 +26,7 @@ bool errands__keep(struct entities *es, struct entity *e, struct message *m)
     }
     a->found = mailbox__put_back(es, e, m);
     if (!a->found) /* too much waits on this node, and the message was refused */
-        errands__forget_info(a);
+        invocations__forget_info(a);
     return a->found;
 }
 
@@ -102,69 +102,69 @@ static enum worker_type type_of(enum troupe_info_type type)
     return WORKER_TYPES_N;
 }
 
-bool errands__has_to_ask(struct entities *es, struct entity *e, const struct troupe_info *i,
-                         struct info_origin origin)
+bool invocations__has_to_ask(struct entities *es, struct entity *e, const struct troupe_info *i,
+                             struct info_origin origin)
 {
-    struct worker_entity *a = errands__worker_entity(es, e);
+    struct worker_entity *a = invocations__worker_entity(es, e);
     if ((a->declared->handles & (1U << type_of(i->type))) == 0)
         return false;
     if (a->result != NULL && a->info != NULL && is_same(a->info, i) &&
         troupe_bytes_equal(a->origin->behalf, origin.behalf))
         return false;
-    INVARIANT(!errand_is_asked(&a->errand));
+    INVARIANT(!invocation_is_asked(&a->invocation));
     a->result = NULL; /* was for something else, which is not next any more */
-    errands__forget_info(a);
+    invocations__forget_info(a);
     struct kept_info *kept = copy_info(i, origin);
     a->info = kept == NULL ? NULL : &kept->info;
     a->origin = kept == NULL ? NULL : &kept->origin;
     a->found_ms = es->fx->now.wall_ms;
     a->found = a->info != NULL;
     if (!a->found) /* nothing is lost: the entity looks again */
-        errands__want(es, e);
+        invocations__want(es, e);
     if (info__is_timed(i)) /* until the timer or reminder is taken out */
         entity__set_due(e, true);
     return true;
 }
 
-void errands__give_up(struct entities *es, struct entity *e)
+void invocations__give_up(struct entities *es, struct entity *e)
 {
-    struct worker_entity *a = errands__worker_entity(es, e);
-    if (a == NULL || !errand_is_asked(&a->errand))
+    struct worker_entity *a = invocations__worker_entity(es, e);
+    if (a == NULL || !invocation_is_asked(&a->invocation))
         return;
-    errand_recall(es->workers, &a->errand);
-    a->errand.again |= a->info != NULL; /* the handoff may be aborted */
-    errands__forget_detached(a);
+    invocation_recall(es->workers, &a->invocation);
+    a->invocation.again |= a->info != NULL; /* the handoff may be aborted */
+    invocations__forget_detached(a);
     mailbox__return(es, e);
 }
 
 /* ---- for others ---- */
 
-uint64_t errands__now_ms(const struct entities *es, const struct entity *e)
+uint64_t invocations__now_ms(const struct entities *es, const struct entity *e)
 {
-    const struct worker_entity *a = es->errands->running;
+    const struct worker_entity *a = es->invocations->running;
     return a != NULL && a->e == e && a->result != NULL ? a->found_ms : es->fx->now.wall_ms;
 }
 
-bool errands__is_busy(const struct entities *es, const struct entity *e)
+bool invocations__is_busy(const struct entities *es, const struct entity *e)
 {
-    const struct worker_entity *a = errands__worker_entity(es, e);
-    return a != NULL && (errand_is_asked(&a->errand) || !list_is_empty(&a->wants));
+    const struct worker_entity *a = invocations__worker_entity(es, e);
+    return a != NULL && (invocation_is_asked(&a->invocation) || !list_is_empty(&a->wants));
 }
 
-uint64_t errands__deferred_number(const struct troupe_ctx *ctx)
+uint64_t invocations__deferred_number(const struct troupe_ctx *ctx)
 {
-    const struct worker_entity *a = errands__worker_entity(ctx->es, ctx->e);
+    const struct worker_entity *a = invocations__worker_entity(ctx->es, ctx->e);
     return a == NULL ? 0 : a->random;
 }
 
-bool errands__is_running(const struct entities *es, const struct entity *e)
+bool invocations__is_running(const struct entities *es, const struct entity *e)
 {
-    return e->state != NULL && e->state == es->errands->running;
+    return e->state != NULL && e->state == es->invocations->running;
 }
 
-bool errands__are_pending(const struct entities *es)
+bool invocations__are_pending(const struct entities *es)
 {
-    bool pending = !list_is_empty(&es->errands->queue);
+    bool pending = !list_is_empty(&es->invocations->queue);
     for (size_t i = 0; i < es->workers->programs_n; i++) {
         const struct worker_program *p = &es->workers->programs[i];
         pending |= p->out_n + p->waiting_n > 0;
@@ -172,8 +172,8 @@ bool errands__are_pending(const struct entities *es)
     return pending;
 }
 
-const char *errands__todo_name(const struct entities *es, const struct entity *e)
+const char *invocations__todo_name(const struct entities *es, const struct entity *e)
 {
-    const struct worker_entity *a = errands__worker_entity(es, e);
-    return a != NULL && a->todo != 0 ? worker_type_names[errands__next_todo(a)] : NULL;
+    const struct worker_entity *a = invocations__worker_entity(es, e);
+    return a != NULL && a->todo != 0 ? worker_type_names[invocations__next_todo(a)] : NULL;
 }

@@ -9,7 +9,7 @@
 #include "node/collections/entity/system.h"
 #include "node/plans/entity/backlog.h"
 #include "node/plans/entity/planning.h"
-#include "node/workers/entity/errand.h"
+#include "node/workers/entity/invocation.h"
 
 enum { SHOWN_BYTES = 200 };
 
@@ -62,8 +62,8 @@ static const char *name_message(const struct plan_message *m, char text[SHOWN_BY
     return text;
 }
 
-void errands__why_not_sent(const struct troupe_ctx *ctx, const struct plan_message *m,
-                           uint64_t delay_ms, char why[WORKER_WHY_BYTES])
+void invocations__why_not_sent(const struct troupe_ctx *ctx, const struct plan_message *m,
+                               uint64_t delay_ms, char why[WORKER_WHY_BYTES])
 {
     const char *id_why;
     char text[SHOWN_BYTES];
@@ -91,8 +91,8 @@ static void say_letters(const struct troupe_ctx *ctx, const char *what, const ch
                  LETTERS_BYTES_MAX >> 20, to);
 }
 
-void errands__why_not_cast(const struct troupe_ctx *ctx, const struct plan_message *m, int rc,
-                           char why[WORKER_WHY_BYTES])
+void invocations__why_not_cast(const struct troupe_ctx *ctx, const struct plan_message *m, int rc,
+                               char why[WORKER_WHY_BYTES])
 {
     const char *id_why;
     char text[SHOWN_BYTES];
@@ -105,9 +105,9 @@ void errands__why_not_cast(const struct troupe_ctx *ctx, const struct plan_messa
 
 /* ---- time ---- */
 
-void errands__why_no_reminder(const struct troupe_ctx *ctx, const char *name, uint64_t due_ms,
-                              uint64_t period_ms, struct troupe_bytes payload,
-                              char why[WORKER_WHY_BYTES])
+void invocations__why_no_reminder(const struct troupe_ctx *ctx, const char *name, uint64_t due_ms,
+                                  uint64_t period_ms, struct troupe_bytes payload,
+                                  char why[WORKER_WHY_BYTES])
 {
     const struct plans *p = entity__plans(ctx->e);
     const struct backlog_addition added = {
@@ -129,8 +129,8 @@ void errands__why_no_reminder(const struct troupe_ctx *ctx, const char *name, ui
         say_backlog(ctx, why, "a reminder", &added);
 }
 
-void errands__why_no_timer(const struct troupe_ctx *ctx, const char *name,
-                           struct troupe_bytes payload, char why[WORKER_WHY_BYTES])
+void invocations__why_no_timer(const struct troupe_ctx *ctx, const char *name,
+                               struct troupe_bytes payload, char why[WORKER_WHY_BYTES])
 {
     const struct entity_extra *x = ctx->e->extra;
     char what[SHOWN_BYTES];
@@ -146,8 +146,8 @@ void errands__why_no_timer(const struct troupe_ctx *ctx, const char *name,
 
 /* ---- topics ---- */
 
-void errands__why_not_told(const struct troupe_ctx *ctx, const char *topic,
-                           struct troupe_bytes event, int rc, char why[WORKER_WHY_BYTES])
+void invocations__why_not_told(const struct troupe_ctx *ctx, const char *topic,
+                               struct troupe_bytes event, int rc, char why[WORKER_WHY_BYTES])
 {
     char own[NAME_ID_BYTES_MAX];
     const char *topic_why;
@@ -165,7 +165,7 @@ void errands__why_not_told(const struct troupe_ctx *ctx, const char *topic,
         say_letters(ctx, "the event", "watchers", why);
 }
 
-void errands__why_not_subscribed(const char *topic, int rc, char why[WORKER_WHY_BYTES])
+void invocations__why_not_subscribed(const char *topic, int rc, char why[WORKER_WHY_BYTES])
 {
     const char *topic_why;
     if (name_check_topic(troupe_bytes_of(topic), &topic_why) != 0)

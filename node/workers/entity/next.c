@@ -6,20 +6,20 @@
 #include "node/plans/entity/backlog.h"
 #include "node/plans/entity/planning.h"
 #include "node/transactions/entity/locks_impl.h"
-#include "node/workers/entity/errand.h"
+#include "node/workers/entity/invocation.h"
 
 /* While both wait, so many timers or reminders alternate with so many messages. Slow ones end their
  * half of the round after ROUND_MS. */
 enum { ROUND_HALF = 64, ROUND_MS = 100 };
 
-void errands__count_turn(struct worker_entity *a, bool is_timed)
+void invocations__count_turn(struct worker_entity *a, bool is_timed)
 {
     struct entity *e = a->e;
     if (is_timed && a->round_n < ROUND_HALF) {
         uint64_t now_ns = a->es->fx->now.mono_ns;
         a->round_ns = a->round_n == 0 ? now_ns : a->round_ns;
         a->round_n = now_ns - a->round_ns < ROUND_MS * NS_PER_MS ? a->round_n + 1 : ROUND_HALF;
-        /* The wheel reports the next one only at its next tick, after an errand of calls. */
+        /* The wheel reports the next one only at its next tick, after an invocation of calls. */
         if (e->phase == ENTITY_ACTIVE && !list_is_empty(&e->mailbox) && timers__have_due(a->es, e))
             entity__set_due(e, true);
     } else if (is_timed || a->round_n < ROUND_HALF || ++a->round_n == 2 * ROUND_HALF) {
@@ -57,9 +57,9 @@ static bool join_batch(struct entities *es, struct entity *e)
 static bool go_one_step(struct entities *es, struct worker_entity *a)
 {
     struct entity *e = a->e;
-    errands__end_offering(a);
+    invocations__end_offering(a);
     if (a->held != NULL)
-        return errands__run_held(es, a);
+        return invocations__run_held(es, a);
     if (e->in_transaction)
         return join_batch(es, e);
     if (e->partial && partition__waits(es, entity__pid(es, e)) == 0)
@@ -77,7 +77,7 @@ static bool go_one_step(struct entities *es, struct worker_entity *a)
     if (e->extra != NULL && history__expire_and_stop(es, e)) /* before the kind's `start` can run */
         return false;
     if (a->revision != es->kinds->all[e->kind].revision)
-        errands__take_code(es, a);
+        invocations__take_code(es, a);
     if (a->reread != NULL) {
         if (!replace__go_on(es, e))
             a->found = true;
@@ -108,43 +108,44 @@ static bool go_one_step(struct entities *es, struct worker_entity *a)
     if (m == NULL)
         return false;
     runqueue__run(es, e, m, INPUT_MESSAGE);
-    if (es->errands->running == a && a->round_n >= ROUND_HALF && !a->found)
-        errands__count_turn(a, false); /* the message has needed no worker */
+    if (es->invocations->running == a && a->round_n >= ROUND_HALF && !a->found)
+        invocations__count_turn(a, false); /* the message has needed no worker */
     return true;
 }
 
-/* A participant's call has an errand to itself. If a crowd waits behind it, each of those errands
- * would queue behind the errands of the crowd's own entities, until the transactions time out. */
+/* A participant's call has an invocation to itself. If a crowd waits behind it, each of those
+ * invocations would queue behind the invocations of the crowd's own entities, until the
+ * transactions time out. */
 static bool holds_up_many(const struct entity *e)
 {
-    return e->mailbox_n > ERRAND_CALLS_MAX &&
+    return e->mailbox_n > INVOCATION_CALLS_MAX &&
            message_participant(LIST_ENTRY(e->mailbox.next, struct message, link)) != NULL;
 }
 
 /* Does what needs no worker, up to the first thing that needs one, and asks it; or to the end. */
 static void go_on(struct entities *es, struct worker_entity *a)
 {
-    es->errands->running = a;
+    es->invocations->running = a;
     a->found = a->undone = false;
-    errands__forget_info(a);
-    while (es->errands->running == a && a->e->phase == ENTITY_ACTIVE && !a->found &&
+    invocations__forget_info(a);
+    while (es->invocations->running == a && a->e->phase == ENTITY_ACTIVE && !a->found &&
            list_is_empty(&a->wants) && go_one_step(es, a))
         continue;
-    if (es->errands->running == a && !(a->found && errands__is_offering(a)))
-        errands__forget_offers(a);
-    if (es->errands->running == a && a->e->phase == ENTITY_ACTIVE && a->found) {
-        list_remove(&a->wants); /* the errand's result wakes the entity */
-        a->errand.is_urgent = holds_up_many(a->e);
-        errand_ask(es->workers, &a->errand);
+    if (es->invocations->running == a && !(a->found && invocations__is_offering(a)))
+        invocations__forget_offers(a);
+    if (es->invocations->running == a && a->e->phase == ENTITY_ACTIVE && a->found) {
+        list_remove(&a->wants); /* the invocation's result wakes the entity */
+        a->invocation.is_urgent = holds_up_many(a->e);
+        invocation_ask(es->workers, &a->invocation);
     }
-    es->errands->running = NULL;
+    es->invocations->running = NULL;
 }
 
-void errands__flush(struct entities *es)
+void invocations__flush(struct entities *es)
 {
     struct list now, *node;
     list_init(&now);
-    list_splice(&now, &es->errands->queue);
+    list_splice(&now, &es->invocations->queue);
     while ((node = list_pop(&now)) != NULL)
         go_on(es, LIST_ENTRY(node, struct worker_entity, wants));
 }

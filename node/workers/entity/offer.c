@@ -1,6 +1,6 @@
 /* A worker is asked what its kind makes of a state that the entity does not have (replace.h): an
- * errand with that state, and the calls that prepare it. The results are kept until whoever makes
- * the offer comes again, and are forgotten as soon as the entity does something else. */
+ * invocation with that state, and the calls that prepare it. The results are kept until whoever
+ * makes the offer comes again, and are forgotten as soon as the entity does something else. */
 #include <stdio.h>
 #include <stdlib.h>
 
@@ -8,7 +8,7 @@
 #include "node/history/history.h"
 #include "node/indexes/entity/indexing.h"
 #include "node/ops/entity/replace.h"
-#include "node/workers/entity/errand.h"
+#include "node/workers/entity/invocation.h"
 
 enum { STEPS_MAX = 4, OFFERS_MAX = 2 /* an import compares two states */, CHUNK_BYTES = 2048 };
 
@@ -29,11 +29,11 @@ struct offers {
     struct arena arena;
     struct known all[OFFERS_MAX];
     uint32_t n;
-    struct known *asked;     /* NULL: the entity's errand is about something else */
+    struct known *asked;     /* NULL: the entity's invocation is about something else */
     uint64_t now_ms, random; /* the same for all, so that their results can be compared */
 };
 
-void errands__forget_offers(struct worker_entity *a)
+void invocations__forget_offers(struct worker_entity *a)
 {
     if (a->offers != NULL)
         arena_close(&a->offers->arena);
@@ -41,18 +41,18 @@ void errands__forget_offers(struct worker_entity *a)
     a->offers = NULL;
 }
 
-bool errands__is_offering(const struct worker_entity *a)
+bool invocations__is_offering(const struct worker_entity *a)
 {
     return a->offers != NULL && a->offers->asked != NULL;
 }
 
-const char *errands__offered_bounds(const struct entity *e)
+const char *invocations__offered_bounds(const struct entity *e)
 {
     const struct worker_entity *a = e->state;
-    return errands__is_offering(a) ? a->offers->asked->offer.bounds : NULL;
+    return invocations__is_offering(a) ? a->offers->asked->offer.bounds : NULL;
 }
 
-void errands__end_offering(struct worker_entity *a)
+void invocations__end_offering(struct worker_entity *a)
 {
     if (a->offers != NULL)
         a->offers->asked = NULL;
@@ -115,7 +115,7 @@ static void plan_steps(struct known *k, const struct worker_kind *kind)
 static struct known *add(struct worker_entity *a, const struct offer *o)
 {
     if (a->offers != NULL && a->offers->n == OFFERS_MAX) /* of a caller who has given up */
-        errands__forget_offers(a);
+        invocations__forget_offers(a);
     if (a->offers == NULL) {
         if ((a->offers = calloc(1, sizeof *a->offers)) == NULL)
             return NULL;
@@ -135,9 +135,9 @@ static struct known *add(struct worker_entity *a, const struct offer *o)
     return k;
 }
 
-bool errands__know_offer(struct entities *es, struct entity *e, const struct offer *o)
+bool invocations__know_offer(struct entities *es, struct entity *e, const struct offer *o)
 {
-    struct worker_entity *a = errands__worker_entity(es, e);
+    struct worker_entity *a = invocations__worker_entity(es, e);
     struct known *k = find(a->offers, o);
     if (k == NULL)
         k = add(a, o);
@@ -149,16 +149,16 @@ bool errands__know_offer(struct entities *es, struct entity *e, const struct off
 
 static uint64_t number_of(const struct worker_entity *a, enum worker_type type)
 {
-    return errands__mix(a->offers->random, type, a->e->hash);
+    return invocations__mix(a->offers->random, type, a->e->hash);
 }
 
-void errands__tell_offer(const struct worker_entity *a, struct errand_offer *out)
+void invocations__tell_offer(const struct worker_entity *a, struct invocation_offer *out)
 {
     const struct known *k = a->offers->asked;
     uint32_t present = a->es->kinds->all[a->e->kind].def->state_version;
-    *out = (struct errand_offer){.state = k->state,
-                                 .version = k->done_n == 0 ? k->offer.version : present,
-                                 .now_ms = a->offers->now_ms};
+    *out = (struct invocation_offer){.state = k->state,
+                                     .version = k->done_n == 0 ? k->offer.version : present,
+                                     .now_ms = a->offers->now_ms};
     for (uint32_t i = k->done_n; i < k->steps_n; i++, out->calls_n++) {
         enum worker_type type = k->steps[i].type;
         out->calls[out->calls_n].type = type;
@@ -172,12 +172,12 @@ void errands__tell_offer(const struct worker_entity *a, struct errand_offer *out
 
 /* ---- the answer ---- */
 
-bool errands__note_offer(struct worker_entity *a, const struct errand_result *r)
+bool invocations__note_offer(struct worker_entity *a, const struct invocation_result *r)
 {
     struct offers *os = a->offers;
     struct known *k = os->asked;
     enum worker_type type = k->steps[k->done_n].type;
-    if (r->what != ERRAND_WORKED) {
+    if (r->what != INVOCATION_WORKED) {
         k->status = r->status;
         k->text = copy(os, k, r->text);
         return false;
@@ -205,7 +205,7 @@ static bool run_steps(struct troupe_ctx *ctx, struct worker_entity *a, const str
             ctx->barred = offer__bars(&k->offer);
         ctx->resumes = type == WORKER_START && !k->offer.gone;
         a->random = number_of(a, type);
-        int rc = errands__run_effects(ctx, a, k->steps[i].effects, why);
+        int rc = invocations__run_effects(ctx, a, k->steps[i].effects, why);
         ctx->resumes = false;
         if (rc != 0) {
             context__fail(ctx,
@@ -231,18 +231,18 @@ static bool is_refused(struct troupe_ctx *ctx, const struct known *k)
     return k == NULL || k->status != TROUPE_OK;
 }
 
-enum offer_end errands__judge(struct troupe_ctx *ctx, const struct offer *o)
+enum offer_end invocations__judge(struct troupe_ctx *ctx, const struct offer *o)
 {
     INVARIANT(o->only_judges);
-    if (!errands__know_offer(ctx->es, ctx->e, o))
+    if (!invocations__know_offer(ctx->es, ctx->e, o))
         return OFFER_ASKED;
-    const struct worker_entity *a = errands__worker_entity(ctx->es, ctx->e);
+    const struct worker_entity *a = invocations__worker_entity(ctx->es, ctx->e);
     return is_refused(ctx, find(a->offers, o)) ? OFFER_REFUSED : OFFER_TAKEN;
 }
 
-bool errands__run_offer(struct troupe_ctx *ctx, struct offer *o)
+bool invocations__run_offer(struct troupe_ctx *ctx, struct offer *o)
 {
-    struct worker_entity *a = errands__worker_entity(ctx->es, ctx->e);
+    struct worker_entity *a = invocations__worker_entity(ctx->es, ctx->e);
     const struct known *k = find(a->offers, o);
     uint32_t max = ctx->es->self->config.state_bytes_max;
     if (is_refused(ctx, k))
@@ -263,9 +263,9 @@ bool errands__run_offer(struct troupe_ctx *ctx, struct offer *o)
     return false;
 }
 
-bool errands__keep_offer(struct troupe_ctx *ctx, const struct offer *o)
+bool invocations__keep_offer(struct troupe_ctx *ctx, const struct offer *o)
 {
-    struct worker_entity *a = errands__worker_entity(ctx->es, ctx->e);
+    struct worker_entity *a = invocations__worker_entity(ctx->es, ctx->e);
     uint8_t *state = malloc(o->told.len + 1);
     if (state == NULL)
         return false;
@@ -275,6 +275,6 @@ bool errands__keep_offer(struct troupe_ctx *ctx, const struct offer *o)
     a->state = troupe_bytes(state, o->told.len);
     a->version = ctx->kind->def->state_version;
     a->todo = 0;
-    errands__forget_offers(a);
+    invocations__forget_offers(a);
     return true;
 }

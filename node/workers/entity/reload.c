@@ -1,8 +1,8 @@
 /* Moves entities to new worker code without unloading them.
  *
- * An errand that is at a worker finishes there, and its results count under the declaration that it
- * was written for. The entity takes the new code before its next errand. A reload therefore costs
- * nothing for idle entities, and repeats no handler. */
+ * An invocation that is at a worker finishes there, and its results count under the declaration
+ * that it was written for. The entity takes the new code before its next invocation. A reload
+ * therefore costs nothing for idle entities, and repeats no handler. */
 #include <stdio.h>
 
 #include "node/history/history.h"
@@ -11,7 +11,7 @@
 #include "node/maps/maps.h"
 #include "node/maps/tables_in.h"
 #include "node/ops/entity/hot.h"
-#include "node/workers/entity/errand.h"
+#include "node/workers/entity/invocation.h"
 #include "proto/json/type.h"
 
 /* ---- maps ---- */
@@ -82,8 +82,8 @@ static bool suits_map(const struct entities *es, const struct troupe_kind *def,
 
 /* ---- the node ---- */
 
-bool errands__declares(void *entities, uint16_t program, const struct worker_hello *hello,
-                       bool must_serve, char why[WORKER_WHY_BYTES])
+bool invocations__declares(void *entities, uint16_t program, const struct worker_hello *hello,
+                           bool must_serve, char why[WORKER_WHY_BYTES])
 {
     struct entities *es = entities;
     size_t before = es->kinds->n;
@@ -104,20 +104,20 @@ bool errands__declares(void *entities, uint16_t program, const struct worker_hel
     return true;
 }
 
-/* Takes back the queued errands of changed kinds, which may belong to another program now. */
+/* Takes back the queued invocations of changed kinds, which may belong to another program now. */
 static void recall_outdated(struct entities *es, struct list *queue)
 {
     for (struct list *l = queue->next, *next; l != queue; l = next) {
-        struct worker_entity *a = LIST_ENTRY(l, struct worker_entity, errand.link);
+        struct worker_entity *a = LIST_ENTRY(l, struct worker_entity, invocation.link);
         next = l->next;
         if (a->revision == es->kinds->all[a->e->kind].revision)
             continue;
-        errand_recall(es->workers, &a->errand);
-        errands__want(es, a->e);
+        invocation_recall(es->workers, &a->invocation);
+        invocations__want(es, a->e);
     }
 }
 
-void errands__code_changed(void *entities, uint16_t program)
+void invocations__code_changed(void *entities, uint16_t program)
 {
     struct entities *es = entities;
     kinds_code_changed(es->kinds, es->workers, program);
@@ -134,7 +134,7 @@ void errands__code_changed(void *entities, uint16_t program)
 
 /* ---- an entity ---- */
 
-void errands__take_code(struct entities *es, struct worker_entity *a)
+void invocations__take_code(struct entities *es, struct worker_entity *a)
 {
     enum { UPGRADE = 1U << WORKER_UPGRADE, START = 1U << WORKER_START, VIEW = 1U << WORKER_VIEW };
     const struct kind *k = &es->kinds->all[a->e->kind];
@@ -148,13 +148,13 @@ void errands__take_code(struct entities *es, struct worker_entity *a)
         a->todo |= UPGRADE;
     if ((had & ~has & VIEW) != 0)
         view__withdraw(es, a->e);
-    errands__forget_offers(a);
+    invocations__forget_offers(a);
     a->resumes |= a->state.len > 0;
     if (a->recorded != NULL) /* by the old code's redaction */
         history__record_volatile(es, a->e);
     a->declared = k->worker;
     a->revision = k->revision;
-    a->errand.program = k->program;
+    a->invocation.program = k->program;
 }
 
 /* ---- a call ---- */
@@ -172,7 +172,7 @@ static bool needs_new_check(const struct kind *k, const struct message *m)
            m->request->arrived_ns < k->slots->writes_since_ns[m->method];
 }
 
-bool errands__may_run(const struct entities *es, const struct message *m)
+bool invocations__may_run(const struct entities *es, const struct message *m)
 {
     const struct kind *k = &es->kinds->all[m->kind];
     return kind_worker_method(k, m->method) != NULL && !is_denied(k, m) && !needs_new_check(k, m) &&
@@ -180,7 +180,7 @@ bool errands__may_run(const struct entities *es, const struct message *m)
            (!es->kinds->mixed.interfaces_differ || mixed_judge(es->kinds, m, NULL) == HOLD_NONE);
 }
 
-enum troupe_outcome errands__turn_away(struct troupe_ctx *ctx)
+enum troupe_outcome invocations__turn_away(struct troupe_ctx *ctx)
 {
     const struct kind *k = ctx->kind;
     struct message *m = ctx->m;
@@ -199,7 +199,7 @@ enum troupe_outcome errands__turn_away(struct troupe_ctx *ctx)
                                 k->def->name);
     m->hold = (uint8_t)(removed ? mixed_judge_unknown(ctx->es->kinds, m) : HOLD_FOR_CODE);
     if (m->hold != HOLD_NONE)
-        return (enum troupe_outcome)OUTCOME_NEEDS_WORKER; /* errands__keep holds the message */
+        return (enum troupe_outcome)OUTCOME_NEEDS_WORKER; /* invocations__keep holds the message */
     kind_explain_no_method(k, troupe_bytes_of(name), why);
     return context__fail_as(ctx, TROUPE_UNIMPLEMENTED, NOT_STARTED(NO_METHOD), "%s", why);
 }

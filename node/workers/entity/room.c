@@ -1,16 +1,16 @@
 /* Keeps one call's refusal from repeating other calls.
  *
- * A worker runs an errand's calls one at a time, each on the state of the previous one. If
- * the node then refuses a result, all later ones are void. So the errand tells its *room*: the
- * effects that the node will certainly accept. The worker ends the errand after a call that needs
- * more, or whose effects it cannot judge (docs/reference/worker-protocol.md#room).
+ * A worker runs an invocation's calls one at a time, each on the state of the previous one. If
+ * the node then refuses a result, all later ones are void. So the invocation tells its *room*: the
+ * effects that the node will certainly accept. The worker ends the invocation after a call that
+ * needs more, or whose effects it cannot judge (docs/reference/worker-protocol.md#room).
  *
- * A worker that ignores the room still wastes only linear work, because errands shrink to one call
- * after a refusal, and at most double after that. */
+ * A worker that ignores the room still wastes only linear work, because invocations shrink to one
+ * call after a refusal, and at most double after that. */
 #include "node/collections/entity/entries.h"
 #include "node/entities/deferred/deferred.h"
 #include "node/plans/entity/backlog.h"
-#include "node/workers/entity/errand.h"
+#include "node/workers/entity/invocation.h"
 
 /* Workers count each letter with 128 bytes more, so the room also keeps a call within SENDS_MAX. */
 enum { LETTERS_ROOM_BYTES = 1 << 20, LETTER_OVERHEAD_BYTES = 128 };
@@ -18,21 +18,21 @@ _Static_assert(LETTERS_ROOM_BYTES / LETTER_OVERHEAD_BYTES <= SENDS_MAX, "the let
 
 /* ---- recipients ---- */
 
-void errands__note_recipient(struct worker_entity *a, struct troupe_bytes kind,
-                             struct troupe_bytes method)
+void invocations__note_recipient(struct worker_entity *a, struct troupe_bytes kind,
+                                 struct troupe_bytes method)
 {
     const struct kind *k = kinds_named(a->es->kinds, kind);
     if (k->worker == NULL) /* only the node can tell whether a request fits a C kind's type */
         return;
-    const struct errand_recipient to = {(uint8_t)(k - a->es->kinds->all),
-                                        (uint8_t)kind_method(k, method)};
+    const struct invocation_recipient to = {(uint8_t)(k - a->es->kinds->all),
+                                            (uint8_t)kind_method(k, method)};
     for (uint32_t i = 0; i < a->recipients_n; i++) {
         if (a->recipients[i].kind == to.kind && a->recipients[i].method == to.method)
             return;
     }
     memmove(a->recipients + 1, a->recipients, sizeof a->recipients - sizeof to);
     a->recipients[0] = to;
-    a->recipients_n += a->recipients_n < ERRAND_RECIPIENTS_MAX;
+    a->recipients_n += a->recipients_n < INVOCATION_RECIPIENTS_MAX;
 }
 
 static void put_recipients(const struct worker_entity *a, struct json_text *t)
@@ -98,12 +98,12 @@ static void put_amount(struct json_text *t, const char *member, uint64_t amount)
     json_text_put_uint(t, amount);
 }
 
-void errands__put_room(struct worker_entity *a, struct json_text *t)
+void invocations__put_room(struct worker_entity *a, struct json_text *t)
 {
     struct plans_room plans = backlog__room(a->es, a->e);
     a->backlog_limit = plans.limit;
     uint32_t timers_n = a->e->extra == NULL ? 0 : a->e->extra->timers_n;
-    if (errands__holds_start(a))
+    if (invocations__holds_start(a))
         plans.bytes = 0;
     put_amount(t, ",{\"state\":", a->es->self->config.state_bytes_max);
     put_amount(t, ",\"sends\":", plans.sends_n);
@@ -122,24 +122,24 @@ void errands__put_room(struct worker_entity *a, struct json_text *t)
 
 /* ---- after the answer ---- */
 
-void errands__forget_skipped(struct worker_entity *a, uint32_t run_n)
+void invocations__forget_skipped(struct worker_entity *a, uint32_t run_n)
 {
     struct list *mailbox = &a->e->mailbox;
     for (struct list *l = mailbox->next; l != mailbox; l = l->next) {
         struct message *m = LIST_ENTRY(l, struct message, link);
-        if (!errands__is_in_errand(a, m))
+        if (!invocations__is_in_invocation(a, m))
             return;
-        if (m->errand < errands__mark(a, run_n))
+        if (m->invocation < invocations__mark(a, run_n))
             continue;
-        m->errand = 0;
+        m->invocation = 0;
         m->starts_n -= a->info == NULL && m->starts_n > 0 && m->starts_n < UINT8_MAX;
     }
 }
 
-void errands__adapt_offer(struct worker_entity *a, uint32_t used_n, bool refused)
+void invocations__adapt_offer(struct worker_entity *a, uint32_t used_n, bool refused)
 {
     uint32_t n = refused || used_n == 0 ? 1 : 2 * used_n;
-    if (!refused && used_n >= a->errand.calls_n && n < a->offer_n)
-        return; /* the errand was short only because few calls were waiting */
-    a->offer_n = (uint8_t)(n < ERRAND_CALLS_MAX ? n : ERRAND_CALLS_MAX);
+    if (!refused && used_n >= a->invocation.calls_n && n < a->offer_n)
+        return; /* the invocation was short only because few calls were waiting */
+    a->offer_n = (uint8_t)(n < INVOCATION_CALLS_MAX ? n : INVOCATION_CALLS_MAX);
 }

@@ -15,7 +15,7 @@ struct start_effects {
 static int hold(struct troupe_ctx *ctx, struct worker_entity *a, struct troupe_bytes effects,
                 char why[WORKER_WHY_BYTES])
 {
-    unsigned held = errands__classes_of(effects) &
+    unsigned held = invocations__classes_of(effects) &
                     (start_effects__was_removed(a->e) ? EFFECT_SAVED | EFFECT_WAKES : EFFECT_SAVED);
     struct start_effects *s = held == 0 ? NULL : malloc(sizeof *s + effects.len);
     if (held != 0 && s == NULL) {
@@ -28,7 +28,7 @@ static int hold(struct troupe_ctx *ctx, struct worker_entity *a, struct troupe_b
     }
     free(a->start_effects);
     a->start_effects = s;
-    return errands__run_some_effects(ctx, a, effects, ~held, why);
+    return invocations__run_some_effects(ctx, a, effects, ~held, why);
 }
 
 /* Runs the held effects as `start` would have: without a caller or a trace. */
@@ -46,7 +46,7 @@ static int release(struct troupe_ctx *ctx, struct worker_entity *a, char why[WOR
     ctx->m = NULL;
     ctx->behalf = troupe_bytes(NULL, 0);
     a->random = s->random;
-    int rc = errands__run_some_effects(ctx, a, troupe_bytes(s->text, s->len), classes, reason);
+    int rc = invocations__run_some_effects(ctx, a, troupe_bytes(s->text, s->len), classes, reason);
     trace__resume(ctx->es->fx, outer);
     ctx->m = m;
     ctx->behalf = behalf;
@@ -56,25 +56,25 @@ static int release(struct troupe_ctx *ctx, struct worker_entity *a, char why[WOR
     return rc == TROUPE_EINVAL ? TROUPE_EMALFORMED : rc; /* the value is not the caller's */
 }
 
-bool start_effects__creates(const struct errand_result *r)
+bool start_effects__creates(const struct invocation_result *r)
 {
     if (r->keep == TROUPE_UNCHANGED)
-        return (errands__classes_of(r->effects) & EFFECT_SAVED) != 0;
+        return (invocations__classes_of(r->effects) & EFFECT_SAVED) != 0;
     return r->keep != TROUPE_DELETE;
 }
 
 int start_effects__run(struct troupe_ctx *ctx, struct worker_entity *a,
-                       const struct errand_result *r, char why[WORKER_WHY_BYTES])
+                       const struct invocation_result *r, char why[WORKER_WHY_BYTES])
 {
     INVARIANT(a->e->absent);
     if (start_effects__is_start(a) && !a->e->tabled)
         return hold(ctx, a, r->effects, why);
     if (ctx->keeps_absent) /* there are no entries to remove */
-        return r->effects.len == 0
-                   ? 0
-                   : errands__run_some_effects(ctx, a, r->effects, ~(unsigned)EFFECT_REMOVES, why);
+        return r->effects.len == 0 ? 0
+                                   : invocations__run_some_effects(ctx, a, r->effects,
+                                                                   ~(unsigned)EFFECT_REMOVES, why);
     int rc = a->start_effects != NULL && a->todo == 0 && start_effects__creates(r)
                  ? release(ctx, a, why)
                  : 0;
-    return rc != 0 || r->effects.len == 0 ? rc : errands__run_effects(ctx, a, r->effects, why);
+    return rc != 0 || r->effects.len == 0 ? rc : invocations__run_effects(ctx, a, r->effects, why);
 }

@@ -7,12 +7,12 @@
 #ifndef TROUPE_NODE_WORKERS_ENTITY_START_EFFECTS_H
 #define TROUPE_NODE_WORKERS_ENTITY_START_EFFECTS_H
 
-#include "node/workers/entity/errand.h"
+#include "node/workers/entity/invocation.h"
 
 /* Returns whether the running callback is the worker's `start`. */
 static inline bool start_effects__is_start(const struct worker_entity *a)
 {
-    return a->todo != 0 && errands__next_todo(a) == WORKER_START;
+    return a->todo != 0 && invocations__next_todo(a) == WORKER_START;
 }
 
 /* Returns whether the entity was deleted or purged, and has not been written since. */
@@ -22,11 +22,11 @@ static inline bool start_effects__was_removed(const struct entity *e)
 }
 
 /* Returns whether the result may create an entity that does not exist. */
-bool start_effects__creates(const struct errand_result *r);
+bool start_effects__creates(const struct invocation_result *r);
 /* Runs the effects of a result for an entity that does not exist. Holds some of those of `start`,
  * and runs the held ones before those of a result that creates the entity. Fails like
- * errands__run_effects. */
+ * invocations__run_effects. */
 int start_effects__run(struct troupe_ctx *ctx, struct worker_entity *a,
-                       const struct errand_result *r, char why[WORKER_WHY_BYTES]);
+                       const struct invocation_result *r, char why[WORKER_WHY_BYTES]);
 
 #endif

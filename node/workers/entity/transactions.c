@@ -1,15 +1,16 @@
-/* Errands and transactions (transactions/entity/locks.h).
+/* Invocations and transactions (transactions/entity/locks.h).
  *
  * A call locks its entity when its result is applied, since only the result shows whether the
- * handler has used `also`. Such a call ends its errand: later calls would build on a state that may
- * be rolled back. An errand can begin on top of a transaction batch. If the batch is sealed before
- * the result arrives, the result is held until the commit, so that the handler need not run again.
+ * handler has used `also`. Such a call ends its invocation: later calls would build on a state that
+ * may be rolled back. An invocation can begin on top of a transaction batch. If the batch is sealed
+ * before the result arrives, the result is held until the commit, so that the handler need not run
+ * again.
  */
 #include <stdlib.h>
 #include <string.h>
 
 #include "node/transactions/entity/locks_impl.h"
-#include "node/workers/entity/errand.h"
+#include "node/workers/entity/invocation.h"
 
 static struct message *first_message(const struct entity *e)
 {
@@ -18,9 +19,9 @@ static struct message *first_message(const struct entity *e)
 
 /* ---- results ---- */
 
-bool errands__result_has_also(const struct errand_result *r)
+bool invocations__result_has_also(const struct invocation_result *r)
 {
-    if (r == NULL || r->what != ERRAND_WORKED || r->effects.len <= 2)
+    if (r == NULL || r->what != INVOCATION_WORKED || r->effects.len <= 2)
         return false;
     struct json_scan s = json_scan(r->effects);
     struct troupe_bytes name;
@@ -30,7 +31,7 @@ bool errands__result_has_also(const struct errand_result *r)
 }
 
 /* A reminder's name is that of its method, and then a space and the label, if any. */
-bool errands__names_transaction(const struct kind *k, const struct troupe_info *i)
+bool invocations__names_transaction(const struct kind *k, const struct troupe_info *i)
 {
     if (i->type != TROUPE_INFO_REMINDER)
         return false;
@@ -40,45 +41,47 @@ bool errands__names_transaction(const struct kind *k, const struct troupe_info *
            (k->def->methods[method].flags & TROUPE_METHOD_TRANSACTION) != 0;
 }
 
-bool errands__reminder_transacts(const struct worker_entity *a, const struct troupe_info *i)
+bool invocations__reminder_transacts(const struct worker_entity *a, const struct troupe_info *i)
 {
-    return errands__result_has_also(a->result) ||
-           (a->result != NULL && a->result->what == ERRAND_WORKED &&
-            errands__names_transaction(&a->es->kinds->all[a->e->kind], i));
+    return invocations__result_has_also(a->result) ||
+           (a->result != NULL && a->result->what == INVOCATION_WORKED &&
+            invocations__names_transaction(&a->es->kinds->all[a->e->kind], i));
 }
 
-bool errands__result_can_transact(const struct worker_entity *a)
+bool invocations__result_can_transact(const struct worker_entity *a)
 {
-    const struct errand_result *r = a->result;
-    if (r == NULL || r->what != ERRAND_WORKED || a->in_batch)
+    const struct invocation_result *r = a->result;
+    if (r == NULL || r->what != INVOCATION_WORKED || a->in_batch)
         return false;
     bool is_durable = r->keep == TROUPE_DURABLE || r->keep == TROUPE_DELETE;
-    return is_durable && (errands__classes_of(r->effects) & EFFECT_REPLIES) == 0;
+    return is_durable && (invocations__classes_of(r->effects) & EFFECT_REPLIES) == 0;
 }
 
-bool errands__lacks_result(const struct entities *es, const struct entity *e)
+bool invocations__lacks_result(const struct entities *es, const struct entity *e)
 {
-    const struct worker_entity *a = errands__worker_entity(es, e);
+    const struct worker_entity *a = invocations__worker_entity(es, e);
     return a != NULL && (a->result == NULL || a->result->unfit);
 }
 
-void errands__note_also(struct worker_entity *a, struct message *m, const struct errand_result *r)
+void invocations__note_also(struct worker_entity *a, struct message *m,
+                            const struct invocation_result *r)
 {
     if (m->type == MESSAGE_EVENT || m->type == MESSAGE_REPLY || method_is_built_in(m->method) ||
-        !errands__result_has_also(r))
+        !invocations__result_has_also(r))
         return;
     m->transaction |= MESSAGE_TRANSACTS;
     a->es->kinds->all[m->kind].uses_also[m->method] = true;
 }
 
 /* An ordinary call with effects might defer its reply, which a transaction cannot. */
-bool errands__must_hold(const struct worker_entity *a, const struct errand_result *r)
+bool invocations__must_hold(const struct worker_entity *a, const struct invocation_result *r)
 {
     const struct message *m = first_message(a->e);
     if (!a->e->in_transaction || m == NULL)
         return false;
     return !locks__admits_next(a->es, a->e) ||
-           (r->effects.len > 2 && !locks__is_transaction(a->es, m) && !errands__result_has_also(r));
+           (r->effects.len > 2 && !locks__is_transaction(a->es, m) &&
+            !invocations__result_has_also(r));
 }
 
 static struct troupe_bytes append(uint8_t **to, struct troupe_bytes bytes)
@@ -89,7 +92,7 @@ static struct troupe_bytes append(uint8_t **to, struct troupe_bytes bytes)
     return troupe_bytes(*to - bytes.len, bytes.len);
 }
 
-void errands__hold(struct worker_entity *a, const struct errand_result *r)
+void invocations__hold(struct worker_entity *a, const struct invocation_result *r)
 {
     INVARIANT(a->held == NULL);
     a->held = malloc(sizeof *r + r->reply.len + r->state.len + r->effects.len + r->text.len +
@@ -112,7 +115,7 @@ void errands__hold(struct worker_entity *a, const struct errand_result *r)
     a->held->error_message = append(&to, r->error_message);
 }
 
-void errands__drop_held(struct worker_entity *a)
+void invocations__drop_held(struct worker_entity *a)
 {
     free(a->held);
     a->held = NULL;
@@ -120,41 +123,43 @@ void errands__drop_held(struct worker_entity *a)
 
 /* ---- the mailbox ---- */
 
-bool errands__has_chores(const struct entities *es, const struct entity *e)
+bool invocations__has_chores(const struct entities *es, const struct entity *e)
 {
-    const struct worker_entity *a = errands__worker_entity(es, e);
+    const struct worker_entity *a = invocations__worker_entity(es, e);
     return a != NULL && (a->todo != 0 || a->reread != NULL || a->keys != NULL ||
                          a->revision != es->kinds->all[e->kind].revision);
 }
 
-/* The first message counts even before the errand is written: it may be the event in a->info. */
-bool errands__has_sent(const struct entities *es, const struct entity *e, const struct message *m)
+/* The first message counts even before the invocation is written: it may be the event in a->info.
+ */
+bool invocations__has_sent(const struct entities *es, const struct entity *e,
+                           const struct message *m)
 {
-    const struct worker_entity *a = errands__worker_entity(es, e);
-    if (a == NULL || (!errand_is_asked(&a->errand) && a->held == NULL))
+    const struct worker_entity *a = invocations__worker_entity(es, e);
+    if (a == NULL || (!invocation_is_asked(&a->invocation) && a->held == NULL))
         return false;
-    return m == first_message(e) || errands__is_in_errand(a, m);
+    return m == first_message(e) || invocations__is_in_invocation(a, m);
 }
 
-struct list *errands__first_unsent(const struct entities *es, struct entity *e)
+struct list *invocations__first_unsent(const struct entities *es, struct entity *e)
 {
     struct list *l = e->mailbox.next;
-    while (l != &e->mailbox && errands__has_sent(es, e, LIST_ENTRY(l, struct message, link)))
+    while (l != &e->mailbox && invocations__has_sent(es, e, LIST_ENTRY(l, struct message, link)))
         l = l->next;
     return l;
 }
 
 /* ---- rollback ---- */
 
-int errands__restore(struct entities *es, struct entity *e, struct troupe_bytes state,
-                     uint32_t version)
+int invocations__restore(struct entities *es, struct entity *e, struct troupe_bytes state,
+                         uint32_t version)
 {
-    struct worker_entity *a = errands__worker_entity(es, e);
-    errands__drop_held(a);
-    if (errand_is_asked(&a->errand)) { /* the worker has the undecided state */
-        errand_recall(es->workers, &a->errand);
-        errands__forget_detached(a);
-        errands__want(es, e);
+    struct worker_entity *a = invocations__worker_entity(es, e);
+    invocations__drop_held(a);
+    if (invocation_is_asked(&a->invocation)) { /* the worker has the undecided state */
+        invocation_recall(es->workers, &a->invocation);
+        invocations__forget_detached(a);
+        invocations__want(es, e);
     }
     a->version = version;
     if (troupe_bytes_equal(a->state, state))

@@ -1,4 +1,4 @@
-/* Writes one errand of the message `do` (docs/reference/worker-protocol.md): what the worker is
+/* Writes one invocation of the message `do` (docs/reference/worker-protocol.md): what the worker is
  * asked. */
 #include "common/base/utf8.h"
 #include "node/access/entity/guard.h"
@@ -12,9 +12,9 @@
 #include "node/tasks/record.h"
 #include "node/transactions/entity/locks_impl.h"
 #include "node/workers/entity/entries.h"
-#include "node/workers/entity/errand.h"
+#include "node/workers/entity/invocation.h"
 
-enum { ERRAND_BYTES = 256 << 10 /* no call is added to an errand that has so many */ };
+enum { INVOCATION_BYTES = 256 << 10 /* no call is added to an invocation that has so many */ };
 
 /* Of durable sends, only the sender's call is one for a worker. */
 static bool is_for_worker(const struct message *m)
@@ -28,24 +28,24 @@ static bool is_for_worker(const struct message *m)
 
 /* The keys of a method's own calls derive from the number. Unless it is bound to the caller, a
  * caller can choose a request id that gives the number of another user's call. */
-uint64_t errands__draw(struct entities *es, struct message *m)
+uint64_t invocations__draw(struct entities *es, struct message *m)
 {
-    uint64_t number = errands__identity(m);
+    uint64_t number = invocations__identity(m);
     if (number == 0)
-        number = message_random(m) & ERRAND_RANDOM_MAX;
+        number = message_random(m) & INVOCATION_RANDOM_MAX;
     else if (scope__binds_call_key(es, m))
-        number = errands__mix(scope__hash(m, number), 0, 0);
-    m->random = number != 0 ? number : errands__mix(effects_random(es->fx), 0, 0);
+        number = invocations__mix(scope__hash(m, number), 0, 0);
+    m->random = number != 0 ? number : invocations__mix(effects_random(es->fx), 0, 0);
     m->drawn = true;
     return m->random;
 }
 
 static uint64_t number_of_todo(const struct worker_entity *a, enum worker_type type)
 {
-    return errands__mix(a->begun, type, a->e->hash);
+    return invocations__mix(a->begun, type, a->e->hash);
 }
 
-bool errands__is_todo(const struct worker_entity *a, uint64_t random)
+bool invocations__is_todo(const struct worker_entity *a, uint64_t random)
 {
     for (unsigned todo = a->todo; todo != 0; todo &= todo - 1) {
         if (random == number_of_todo(a, (enum worker_type)__builtin_ctz(todo)))
@@ -55,14 +55,14 @@ bool errands__is_todo(const struct worker_entity *a, uint64_t random)
 }
 
 /* Timers and reminders bear a number that follows from the call that has set them. */
-uint64_t errands__number(const struct worker_entity *a)
+uint64_t invocations__number(const struct worker_entity *a)
 {
     const struct troupe_info *i = a->info;
     if (a->todo != 0)
-        return number_of_todo(a, errands__next_todo(a));
+        return number_of_todo(a, invocations__next_todo(a));
     /* The due time of a task's outcome is not saved, so it differs after a failover. */
     uint64_t due_ms = i->method[0] == '\0' ? i->due_ms : 0;
-    return errands__mix(name_text_hash(troupe_bytes_of(i->name)) ^ a->e->hash, i->tag, due_ms);
+    return invocations__mix(name_text_hash(troupe_bytes_of(i->name)) ^ a->e->hash, i->tag, due_ms);
 }
 
 /* ---- whether a handler may have run before; in doubt, it has ---- */
@@ -72,7 +72,7 @@ static bool is_reminder_again(const struct worker_entity *a)
 {
     const struct plans *p = entity__plans(a->e);
     uint64_t until_ms =
-        a->es->errands->again_until_ms[entity__pid(a->es, a->e)] + PLAN_CLOCK_STEP_MS;
+        a->es->invocations->again_until_ms[entity__pid(a->es, a->e)] + PLAN_CLOCK_STEP_MS;
     if (p == NULL)
         return true;
     const struct plan_task *t = a->info->method[0] == '\0' ? NULL : task_with_tag(p, a->info->tag);
@@ -94,17 +94,17 @@ static bool is_info_again(const struct worker_entity *a)
     return a->info->type == TROUPE_INFO_SENT && a->resumes;
 }
 
-bool errands__is_first_run(const struct worker_entity *a, uint64_t call)
+bool invocations__is_first_run(const struct worker_entity *a, uint64_t call)
 {
     const struct list *mailbox = &a->e->mailbox;
     if (a->info != NULL && info__is_timed(a->info))
-        return a->first_runs != 0 && a->todo == 0 && call == errands__number(a);
+        return a->first_runs != 0 && a->todo == 0 && call == invocations__number(a);
     for (struct list *l = mailbox->next; l != mailbox; l = l->next) {
         const struct message *m = LIST_ENTRY(l, struct message, link);
-        if (!errands__is_in_errand(a, m))
+        if (!invocations__is_in_invocation(a, m))
             break;
         if (m->random == call)
-            return (a->first_runs >> (m->errand - errands__mark(a, 0)) & 1) != 0;
+            return (a->first_runs >> (m->invocation - invocations__mark(a, 0)) & 1) != 0;
     }
     return false;
 }
@@ -282,7 +282,7 @@ static void put_info(struct entities *es, struct json_text *t, const struct trou
     }
 }
 
-/* ---- errands ---- */
+/* ---- invocations ---- */
 
 struct writer {
     struct entities *es;
@@ -316,7 +316,7 @@ static void put_todo(struct writer *w, unsigned todo)
     }
 }
 
-/* Returns whether the message can be in the errand: that can be part of one chain only. */
+/* Returns whether the message can be in the invocation: that can be part of one chain only. */
 static bool joins_chain(const struct writer *w, const struct message *m)
 {
     uint64_t chain = m->type == MESSAGE_REQUEST ? m->request->rpc->chain : 0;
@@ -327,16 +327,16 @@ static bool joins_chain(const struct writer *w, const struct message *m)
 
 static void mark(const struct writer *w, struct message *m)
 {
-    errands__draw(w->es, m);
-    m->errand = errands__mark(w->a, w->n);
-    errands__keep_trace(w->a, m);
+    invocations__draw(w->es, m);
+    m->invocation = invocations__mark(w->a, w->n);
+    invocations__keep_trace(w->a, m);
 }
 
 /* Writes the caller of the call just begun, or the place of an earlier call that has the same. */
 static void put_caller(struct writer *w, const struct message *m)
 {
     uint8_t room[BEHALF_BYTES_MAX];
-    if (w->told != NULL && errands__same_caller(w->told, m)) {
+    if (w->told != NULL && invocations__same_caller(w->told, m)) {
         json_text_put_literal(w->t, ",");
         json_text_put_uint(w->t, w->told_at);
         return;
@@ -344,7 +344,7 @@ static void put_caller(struct writer *w, const struct message *m)
     struct troupe_bytes behalf = message_behalf(m, room);
     if (!behalf_is_identified(behalf))
         return;
-    errands__put_caller(w->t, behalf, message_is_on_behalf(m));
+    invocations__put_caller(w->t, behalf, message_is_on_behalf(m));
     w->told = m;
     w->told_at = w->n - 1;
 }
@@ -363,7 +363,7 @@ static bool may_be_overtaken(const struct writer *w, const struct message *m)
     return w->a->declared->parent != NULL && message_via(m) != RPC_VIA_CALL && !m->sent;
 }
 
-/* Returns the errand's last message from the sender of `m`, or NULL. */
+/* Returns the invocation's last message from the sender of `m`, or NULL. */
 static const struct message *previous_of_sender(const struct writer *w, const struct message *m)
 {
     uint64_t sender = receiving__origin(m).sender;
@@ -376,13 +376,13 @@ static const struct message *previous_of_sender(const struct writer *w, const st
 }
 
 /* Returns whether a durable send will find its receipt as it needs it. If its predecessor in the
- * errand fails, a worker that knows about room ends the errand. */
+ * invocation fails, a worker that knows about room ends the invocation. */
 static bool is_in_order(const struct writer *w, const struct message *m)
 {
     const struct message *previous = previous_of_sender(w, m);
     if (previous == NULL)
         return !receiving__has_answer(w->es, entity__plans(w->a->e), m);
-    return w->a->errand.has_room &&
+    return w->a->invocation.has_room &&
            receiving__origin(m).after == receiving__origin(previous).sequence &&
            sending__leaves_receipt(w->k, previous->method);
 }
@@ -399,19 +399,19 @@ static bool has_room(const struct writer *w, size_t payload_bytes, bool joins)
 {
     if (w->n >= w->max)
         return false;
-    return w->n == 0 || w->t->len <= ERRAND_BYTES ||
-           (joins && w->t->len + payload_bytes <= ERRAND_BYTES + w->a->state.len);
+    return w->n == 0 || w->t->len <= INVOCATION_BYTES ||
+           (joins && w->t->len + payload_bytes <= INVOCATION_BYTES + w->a->state.len);
 }
 
 /* Returns whether later calls would build on a result that the node may refuse, although the worker
  * cannot know that. */
 static bool is_uncertain(const struct writer *w, const struct message *m)
 {
-    return errands__holds_start(w->a) &&
+    return invocations__holds_start(w->a) &&
            (w->k->def->methods[m->method].flags & TROUPE_METHOD_READ) == 0;
 }
 
-/* The test kit runs the errand of a repeatable call twice, so no other call may be in it. */
+/* The test kit runs the invocation of a repeatable call twice, so no other call may be in it. */
 static bool travels_alone(const struct writer *w, const struct message *m)
 {
     return w->es->watch != NULL && kind_worker_method(w->k, m->method)->repeatable;
@@ -424,10 +424,11 @@ static bool must_not_follow(const struct writer *w, const struct message *m)
 }
 
 /* Returns whether later calls may follow one that could use `also`. A worker that keeps to its room
- * ends the errand if the call does. So the refusals of a sold-out sale share their errands. */
+ * ends the invocation if the call does. So the refusals of a sold-out sale share their invocations.
+ */
 static bool is_left_to_worker(const struct writer *w, const struct message *m)
 {
-    return w->a->errand.has_room && w->a->joins == 0 && !w->a->e->in_transaction &&
+    return w->a->invocation.has_room && w->a->joins == 0 && !w->a->e->in_transaction &&
            !locks__is_transaction(w->es, m) && !tables_out__may_transact(w->es, m);
 }
 
@@ -447,7 +448,7 @@ static void put_messages(struct writer *w)
         struct message *m = LIST_ENTRY(l, struct message, link);
         struct troupe_bytes payload = message_payload(m), request = payload;
         if (!is_for_worker(m) || (w->a->e->tabled && !tables_in__lets_run(w->es, w->a->e, m)) ||
-            is_duplicate(w, m) || !errands__may_run(w->es, m) || !joins_chain(w, m))
+            is_duplicate(w, m) || !invocations__may_run(w->es, m) || !joins_chain(w, m))
             return;
         enum rule_verdict access =
             guard__applies(w->k, m) ? guard__screen_ahead(w->es, w->a->e, m) : RULE_ALLOWS;
@@ -461,16 +462,16 @@ static void put_messages(struct writer *w)
             l->prev == mailbox ? NULL : LIST_ENTRY(l->prev, struct message, link);
         bool joins = previous != NULL && !may_transact &&
                      !locks__may_be_transaction(w->es, previous) &&
-                     errands__may_batch(w->a, previous, m);
+                     invocations__may_batch(w->a, previous, m);
         bool is_alone = travels_alone(w, m);
         if (!has_room(w, payload.len, joins) || (is_alone && w->n > 0) || must_not_follow(w, m))
             return;
         if (payload.len > 0 && !is_json(payload, &request)) {
-            m->errand = ERRAND_STRANGE;
+            m->invocation = INVOCATION_STRANGE;
             return;
         }
-        bool again = m->starts_n > 0 || errands__may_be_repeat(m);
-        if (again && errands__earlier_attempt(w->a, m) != NULL)
+        bool again = m->starts_n > 0 || invocations__may_be_repeat(m);
+        if (again && invocations__earlier_attempt(w->a, m) != NULL)
             return; /* the result of that attempt may make this one a duplicate */
         mark(w, m);
         w->a->first_runs |= again ? 0 : UINT64_C(1) << w->n;
@@ -489,7 +490,7 @@ static void put_messages(struct writer *w)
             put_flag(w->t, "\"transaction\":true");
         }
         put_absence(w, m);
-        if (m->sent && w->a->errand.has_room)
+        if (m->sent && w->a->invocation.has_room)
             put_flag(w->t, "\"message\":true");
         if (access == RULE_NEEDS_ROLES) {
             put_flag(w->t, "\"access\":");
@@ -552,7 +553,7 @@ static bool put_visit(struct writer *w)
 static void put_found(struct writer *w)
 {
     const struct list *mailbox = &w->a->e->mailbox;
-    uint64_t random = errands__number(w->a);
+    uint64_t random = invocations__number(w->a);
     if (!info__is_timed(w->a->info)) {
         if (list_is_empty(mailbox))
             return;
@@ -564,7 +565,7 @@ static void put_found(struct writer *w)
     put_info(w->es, w->t, w->a->info, random);
     put_trace(w->t, &w->a->origin->trace);
     put_absence(w, NULL);
-    if (errands__names_transaction(w->k, w->a->info)) {
+    if (invocations__names_transaction(w->k, w->a->info)) {
         w->a->transaction_call = random;
         put_flag(w->t, "\"transaction\":true");
     }
@@ -573,7 +574,7 @@ static void put_found(struct writer *w)
     w->a->first_runs |= again ? 0 : UINT64_C(1) << (w->n - 1);
     end_extra(w->t, again);
     if (behalf_is_identified(w->a->origin->behalf))
-        errands__put_caller(w->t, w->a->origin->behalf, true);
+        invocations__put_caller(w->t, w->a->origin->behalf, true);
     end_call(w->t);
 }
 
@@ -583,11 +584,11 @@ static void put_found(struct writer *w)
 static bool is_again(const struct worker_entity *a)
 {
     const struct list *mailbox = &a->e->mailbox;
-    if (a->errand.again || a->info != NULL || a->todo != 0 || list_is_empty(mailbox) ||
-        errands__is_offering(a))
-        return a->errand.again;
+    if (a->invocation.again || a->info != NULL || a->todo != 0 || list_is_empty(mailbox) ||
+        invocations__is_offering(a))
+        return a->invocation.again;
     const struct message *first = LIST_ENTRY(mailbox->next, struct message, link);
-    return first->errand != 0 && first->restarts_n == 0;
+    return first->invocation != 0 && first->restarts_n == 0;
 }
 
 /* From the kind on to the list of calls. */
@@ -607,8 +608,8 @@ static void put_entity(const struct writer *w, struct troupe_bytes state, uint32
 
 static void put_offer(struct writer *w)
 {
-    struct errand_offer o;
-    errands__tell_offer(w->a, &o);
+    struct invocation_offer o;
+    invocations__tell_offer(w->a, &o);
     put_entity(w, o.state, o.version);
     for (uint32_t i = 0; i < o.calls_n; i++) {
         next_call(w, WORKER_TIMEOUT_MS);
@@ -636,42 +637,43 @@ static void put_own(struct writer *w)
         w->a->first_runs = 0;
 }
 
-bool errands__write(void *entities, struct errand *r, struct json_text *t, uint64_t *time_ms)
+bool invocations__write(void *entities, struct invocation *r, struct json_text *t,
+                        uint64_t *time_ms)
 {
     struct entities *es = entities;
-    struct worker_entity *a = LIST_ENTRY(r, struct worker_entity, errand);
+    struct worker_entity *a = LIST_ENTRY(r, struct worker_entity, invocation);
     struct writer w = {.es = es,
                        .a = a,
                        .k = &es->kinds->all[a->e->kind],
                        .t = t,
                        .max = r->single_n > 0 ? 1 : a->offer_n};
-    errands__forget_detached(a);
-    errands__forget_traces(a);
+    invocations__forget_detached(a);
+    invocations__forget_traces(a);
     if (a->asks != NULL) /* a repeated handler asks again */
-        errands__forget_asks(a);
+        invocations__forget_asks(a);
     if (a->revision != w.k->revision || w.k->paused ||
         (a->e->in_transaction && !locks__admits_next(es, a->e))) { /* since it was queued */
-        errands__want(es, a->e);
+        invocations__want(es, a->e);
         return false;
     }
-    a->asked = ++es->errands->written_n;
+    a->asked = ++es->invocations->written_n;
     a->chain = a->joins = a->first_runs = a->transaction_call = a->participates_in = 0;
     a->taken_n = 0;
     a->backlog_limit = 0;
-    if (errands__is_offering(a))
+    if (invocations__is_offering(a))
         put_offer(&w);
     else
         put_own(&w);
     json_text_put_literal(t, "]");
     if (a->declared->kind.collections_n > 0)
-        errands__put_bounds(a, t);
-    if (w.n > 1 && r->has_room && !errands__is_offering(a)) {
+        invocations__put_bounds(a, t);
+    if (w.n > 1 && r->has_room && !invocations__is_offering(a)) {
         json_text_put_literal(t, a->declared->kind.collections_n > 0 ? "" : ",null");
-        errands__put_room(a, t);
+        invocations__put_room(a, t);
     }
     r->calls_n = (uint8_t)w.n;
     *time_ms = w.time_ms;
     if (w.n == 0) /* the callers have given up */
-        errands__want(es, a->e);
+        invocations__want(es, a->e);
     return w.n > 0;
 }

@@ -4,7 +4,7 @@
     python3 tests/bench.py --instructions   # for each call; needs valgrind, but no idle machine
 
 Requests have 100 bytes, states 200. Beside the worker of this package runs a bare one, which reads
-errands and answers with the states as they were. So the figures can be compared on any machine.
+invocations and answers with the states as they were. So the figures can be compared on any machine.
 """
 
 from __future__ import annotations
@@ -24,7 +24,7 @@ from node import SOURCE
 ROUNDS = 5  # of which the best counts
 CALLS = 20_000
 COUNTED_CALLS = 2048
-SHAPES = ((1, 64), (1, 16), (64, 1), (1, 1))  # errands in a frame, and calls in an errand
+SHAPES = ((1, 64), (1, 16), (64, 1), (1, 1))  # invocations in a frame, and calls in an invocation
 UNDER_WAY = 4  # frames that are sent before the first answer is read
 
 BARE = """
@@ -74,11 +74,11 @@ def processor_time(process: subprocess.Popen[bytes]) -> float:
     return time.clock_gettime((~process.pid << 3) | 2)
 
 
-def frame(method: str, errands: int, calls: int) -> bytes:
+def frame(method: str, invocations: int, calls: int) -> bytes:
     request = {"by": 2, "at": 1766500000.25, "note": "x" * 57}
     state = {"value": 17, "at": 1766500000.123, "note": "y" * 150}
     call = ["call", method, request, 1766500000000, 81723, {}]
-    all = [[n, "counter", str(n), state, 0, False, [call] * calls] for n in range(errands)]
+    all = [[n, "counter", str(n), state, 0, False, [call] * calls] for n in range(invocations)]
     body = json.dumps({"do": all}, separators=(",", ":")).encode()
     return len(body).to_bytes(4, "big") + body
 
@@ -106,19 +106,19 @@ class Worker:
     def receive(self) -> bytes:
         return self.frames.read(int.from_bytes(self.frames.read(4), "big"))
 
-    def run(self, method: str, errands: int, calls: int, frames: int = 1) -> None:
+    def run(self, method: str, invocations: int, calls: int, frames: int = 1) -> None:
         """Send frames one at a time, so that each run needs the same system calls."""
-        data = frame(method, errands, calls)
+        data = frame(method, invocations, calls)
         for _ in range(frames):
             self.link.sendall(data)
             answered = 0
-            while answered < errands:
+            while answered < invocations:
                 answered += len(json.loads(self.receive()).get("done", ()))
 
-    def measure(self, method: str, errands: int, calls: int) -> float:
+    def measure(self, method: str, invocations: int, calls: int) -> float:
         """Return calls for each second of the worker's processor time."""
-        data = frame(method, errands, calls)
-        n = CALLS // errands // calls
+        data = frame(method, invocations, calls)
+        n = CALLS // invocations // calls
         best = 0.0
         for _ in range(ROUNDS):
             begin = processor_time(self.process)
@@ -127,7 +127,7 @@ class Worker:
                     self.link.sendall(data)
                 if i >= UNDER_WAY:
                     self.receive()
-            best = max(best, n * errands * calls / (processor_time(self.process) - begin))
+            best = max(best, n * invocations * calls / (processor_time(self.process) - begin))
         return best
 
     def end(self) -> None:
@@ -136,17 +136,17 @@ class Worker:
         self.process.wait()
 
 
-def name_of(errands: int, calls: int) -> str:
-    return f"frames of {errands} errand{'s' * (errands > 1)} of {calls} call{'s' * (calls > 1)}"
+def name_of(invocations: int, calls: int) -> str:
+    return f"frames of {invocations} invocation{'s' * (invocations > 1)} of {calls} call{'s' * (calls > 1)}"
 
 
 def count_instructions(folder: str, file: Path) -> None:
     options = ("--tool=callgrind", "--dump-before=getppid", f"--callgrind-out-file={folder}/counts")
     worker = Worker(folder, "-m", "troupe", str(file), under=("valgrind", "-q", *options))
 
-    def count(method: str, errands: int, calls: int) -> float:
+    def count(method: str, invocations: int, calls: int) -> float:
         for total in (256, COUNTED_CALLS):  # the first round warms up
-            worker.run(method, errands, calls, total // errands // calls)
+            worker.run(method, invocations, calls, total // invocations // calls)
             worker.run("mark", 1, 1)
         last = max(Path(folder).glob("counts.*"), key=lambda path: int(path.suffix[1:]))
         return int(last.read_text().rpartition("totals:")[2]) / COUNTED_CALLS
@@ -168,14 +168,15 @@ def main() -> None:
         print(
             f"{'calls for each second of processor time':42}{'bare':>10}{'changes':>10}{'reads':>10}"
         )
-        for errands, calls in SHAPES:
+        for invocations, calls in SHAPES:
             figures = (
-                bare.measure("add", errands, calls),
-                package.measure("add", errands, calls),
-                package.measure("get", errands, calls),
+                bare.measure("add", invocations, calls),
+                package.measure("add", invocations, calls),
+                package.measure("get", invocations, calls),
             )
             print(
-                f"{name_of(errands, calls):42}" + "".join(f"{figure:10,.0f}" for figure in figures)
+                f"{name_of(invocations, calls):42}"
+                + "".join(f"{figure:10,.0f}" for figure in figures)
             )
         bare.end()
         package.end()

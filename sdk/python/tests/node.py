@@ -154,10 +154,12 @@ class Node:
             raise EOFError(f"the worker has closed the connection:\n{self.printed}")
         return data
 
-    # ---- errands ----
+    # ---- invocations ----
 
-    def errand(self, number: int, entity: str, *calls: list[Any], again: bool = False) -> list[Any]:
-        """Return an errand of an entity: its state, and calls."""
+    def invocation(
+        self, number: int, entity: str, *calls: list[Any], again: bool = False
+    ) -> list[Any]:
+        """Return an invocation of an entity: its state, and calls."""
         kind, _, id = entity.partition("/")
         version = self.versions.get(kind, 0)
         return [number, kind, id, self.states.get(entity), version, again, list(calls)]
@@ -171,7 +173,7 @@ class Node:
 
     def run(self, entity: str, *calls: list[Any]) -> list[list[Any]]:
         """Have some calls run, do what the results say, and return them."""
-        self.send({"do": [self.errand(1, entity, *calls)]})
+        self.send({"do": [self.invocation(1, entity, *calls)]})
         results: list[list[Any]] = self.receive("done")[0][1]
         for result in results:
             self._do(entity, result)

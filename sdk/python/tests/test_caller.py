@@ -10,8 +10,8 @@ from unittest.mock import Mock
 
 from troupe import Caller, Entity, PermissionDenied, durable, read
 from troupe.entity import kind_of
-from troupe.errands import Errands
-from troupe.frames import errands_of
+from troupe.frames import invocations_of
+from troupe.invocations import Invocations
 from troupe.test import World
 
 
@@ -152,7 +152,7 @@ class Callers(unittest.TestCase):
             with self.assertRaisesRegex(ValueError, text):
                 self.who(wrong)
 
-    def test_calls_of_one_errand_have_their_own_callers(self) -> None:
+    def test_calls_of_one_invocation_have_their_own_callers(self) -> None:
         ann = Caller("ann", "jwt", {"shop": 7})
         also_ann = Caller("ann", "jwt", {"shop": 8})
         callers = [ann, ann, Caller(), ann, also_ann, Caller("bob", "uid"), Caller()]
@@ -175,8 +175,8 @@ class Callers(unittest.TestCase):
             ["call", "keep", None, 0, 1, {}, {"name": name, "proof": "jwt"}]
             for name in ("ann", "bob")
         ]
-        Errands({"k": kind_of(Hasty)}, Mock(), Mock()).run(
-            *errands_of([[1, "k", "a", None, 0, False, calls]])
+        Invocations({"k": kind_of(Hasty)}, Mock(), Mock()).run(
+            *invocations_of([[1, "k", "a", None, 0, False, calls]])
         )
         self.assertRaisesRegex(RuntimeError, "after its call ended", LEFT[0].act)
 
@@ -191,9 +191,9 @@ class Callers(unittest.TestCase):
                     ["call", "keep", None, 0, 2, extra, 0],
                     ["call", "outlast", None, 0, 3, extra, bob],
                 ]
-                errands = Errands({"k": kind_of(Hasty)}, Mock(), Mock())
+                invocations = Invocations({"k": kind_of(Hasty)}, Mock(), Mock())
                 result = json.loads(
-                    errands.run(*errands_of([[1, "k", "a", None, 0, False, calls]]))
+                    invocations.run(*invocations_of([[1, "k", "a", None, 0, False, calls]]))
                 )[1][2]
                 self.assertEqual(["bob", 1 + (first == "keep"), True], result[1])
                 self.assertEqual([], result[3])

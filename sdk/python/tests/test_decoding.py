@@ -15,9 +15,9 @@ def decode(name: str, body: object) -> Any:
 
 
 class Decoding(unittest.TestCase):
-    def test_an_errand_without_its_optional_elements(self) -> None:
+    def test_an_invocation_without_its_optional_elements(self) -> None:
         call = ["call", "add", {"by": 2}, 1000, 81, {}]
-        (e,) = decode("do", [[7, "counter", "a", {"n": 1}, 3, True, [call]]]).errands
+        (e,) = decode("do", [[7, "counter", "a", {"n": 1}, 3, True, [call]]]).invocations
         self.assertEqual(
             (7, "counter", "a", {"n": 1}, 3, True, None),
             (e.number, e.kind, e.id, e.state, e.state_version, e.again, e.logs),
@@ -26,11 +26,11 @@ class Decoding(unittest.TestCase):
         self.assertEqual(call[:5], [c.type, c.name, c.request, c.now_ms, c.random])
         self.assertEqual((Caller(), False, False, None), (c.caller, c.again, c.joins, c.left_ms))
 
-    def test_an_errand_with_further_elements(self) -> None:
+    def test_an_invocation_with_further_elements(self) -> None:
         extra = {"again": True, "left_ms": 5, "newer": 1}
         calls = [["call", "add", None, 0, 1, extra, who, *NEWER] for who in (ANN, 0, None)]
         logs = {"lines": [2, 9, *NEWER]}
-        (e,) = decode("do", [[7, "counter", "a", None, 0, False, calls, logs, *NEWER]]).errands
+        (e,) = decode("do", [[7, "counter", "a", None, 0, False, calls, logs, *NEWER]]).invocations
         self.assertEqual({"lines": frames.Bounds(first=2, next=9)}, e.logs)
         self.assertEqual(["ann", "ann", ""], [call.caller.name for call in e.calls])
         self.assertIs(e.calls[0].origin, e.calls[1].origin)

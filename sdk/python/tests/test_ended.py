@@ -13,8 +13,8 @@ from pydantic import BaseModel
 
 from troupe import Entity, NotFound, durable, read
 from troupe.entity import kind_of
-from troupe.errands import Errands
-from troupe.frames import errands_of
+from troupe.frames import invocations_of
+from troupe.invocations import Invocations
 from troupe.test import World
 
 
@@ -102,10 +102,10 @@ class Ended(unittest.TestCase):
             self.check_writes(4)
             self.assertEqual(2, world.state(cart).total)
 
-    def test_in_an_errand_of_several_calls(self) -> None:
-        errands = Errands({"cart": kind_of(Cart)}, Mock(), Mock())
+    def test_in_an_invocation_of_several_calls(self) -> None:
+        invocations = Invocations({"cart": kind_of(Cart)}, Mock(), Mock())
         calls = [["call", "keep", {"fail": fail}, 0, 1, {}] for fail in (True, False)]
-        errands.run(errands_of([[1, "cart", "a", None, 0, False, calls]])[0])
+        invocations.run(invocations_of([[1, "cart", "a", None, 0, False, calls]])[0])
         self.check_writes(2)
 
     def test_reads_keep_working(self) -> None:

@@ -28,11 +28,11 @@ class Frames(unittest.TestCase):
         body = json.dumps(message).replace('"?"', replacement).encode()
         self.node.link.sendall(len(body).to_bytes(4, "big") + body)
 
-    def results(self, text, *errands):
-        self.send({"do": errands}, text)
+    def results(self, text, *invocations):
+        self.send({"do": invocations}, text)
         # A worker may answer in any order.
-        done = {one[0]: one[1] for one in self.node.gather("done", len(errands))}
-        return [[result[:2] for result in done[errand[0]]] for errand in errands]
+        done = {one[0]: one[1] for one in self.node.gather("done", len(invocations))}
+        return [[result[:2] for result in done[invocation[0]]] for invocation in invocations]
 
     def test_only_the_call_with_the_number_is_refused(self):
         node, refused, good = self.node, ["refused", "INVALID_ARGUMENT"], ["durable", 1]
@@ -44,10 +44,10 @@ class Frames(unittest.TestCase):
             imported = [3, "odd", "c", {"anything": "?"}, 0, False, [node.request("", "judge")]]
             first, second, third, fourth = self.results(
                 text,
-                node.errand(1, "odd/a", *calls, scale),
-                node.errand(2, "odd/b", calls[0]),
+                node.invocation(1, "odd/a", *calls, scale),
+                node.invocation(2, "odd/b", calls[0]),
                 imported,
-                node.errand(4, "odd/d", event),
+                node.invocation(4, "odd/d", event),
             )
             self.assertEqual([good, bad, good, bad], first)
             self.assertEqual([[good], [refused]], [second, third])
@@ -56,12 +56,12 @@ class Frames(unittest.TestCase):
     def test_a_caller_with_such_a_claim(self):
         first = [*self.node.request("put", v=1), {"name": "a", "claims": {"n": "?"}}]
         calls = first, [*self.node.request("put", v=1), 0], self.node.request("put", v=1)
-        (results,) = self.results(DIGITS, self.node.errand(1, "odd/a", *calls))
+        (results,) = self.results(DIGITS, self.node.invocation(1, "odd/a", *calls))
         self.assertEqual(["refused", "refused", "durable"], [result[0] for result in results])
 
     def test_an_answer_with_such_a_number(self):
         for text in (DIGITS, "1e999"):
-            self.node.send({"do": [self.node.errand(1, "odd/a", self.node.request("relay"))]})
+            self.node.send({"do": [self.node.invocation(1, "odd/a", self.node.request("relay"))]})
             self.send({"answer": [[self.node.receive("call")[0][0], "OK", "?"]]}, text)
             result = self.node.receive("done")[0][1][0]
             self.assertEqual(["refused", "INVALID_ARGUMENT"], result[:2])
@@ -78,7 +78,7 @@ class Frames(unittest.TestCase):
         self.assertEqual(["refused", "RESOURCE_EXHAUSTED"], result[:2])
         self.assertIn("the limit is", result[2])
         flood = self.node.request("flood", each=9 << 20)
-        self.node.send({"do": [self.node.errand(1, "odd/a", flood)]})
+        self.node.send({"do": [self.node.invocation(1, "odd/a", flood)]})
         self.assertEqual([1, 1], [len(self.node.receive("call")) for _ in range(2)])
 
     def test_a_reply_that_loses_its_type_leaves_with_one_warning(self):
@@ -92,7 +92,7 @@ class Frames(unittest.TestCase):
         self.assertEqual(["refused", "RESOURCE_EXHAUSTED"], result[:2])
         self.assertIn("nested more than 100 levels", str(result))
 
-    def test_the_next_call_of_an_errand_does_not_change_an_assigned_constant(self):
+    def test_the_next_call_of_an_invocation_does_not_change_an_assigned_constant(self):
         results = self.node.run("odd/a", *map(self.node.request, ("clear", "add", "add")))
         self.assertEqual([None, 0, 0], [result[1] for result in results])
         self.assertEqual(["x", "x"], self.node.states["odd/a"]["items"])

@@ -37,9 +37,9 @@ from troupe import (
     read,
 )
 from troupe.entity import kind_of
-from troupe.errands import Errands
 from troupe.faults import Mistake
-from troupe.frames import errands_of
+from troupe.frames import invocations_of
+from troupe.invocations import Invocations
 from troupe.test import World
 
 
@@ -384,8 +384,8 @@ class Game(Entity, indexes={"all": Index(fields=["shown"])}):
 def results(state: object, *calls: tuple[str, object]) -> Any:
     """Return the results of one invocation of a Game."""
     sent: list[Any] = [[type, "show", request, 0, 1, {}] for type, request in calls]
-    (errand,) = errands_of([[1, "game", "a", state, 0, False, sent, {}]])
-    return json.loads(Errands({"game": kind_of(Game)}, Mock(), Mock()).run(errand))[1]
+    (invocation,) = invocations_of([[1, "game", "a", state, 0, False, sent, {}]])
+    return json.loads(Invocations({"game": kind_of(Game)}, Mock(), Mock()).run(invocation))[1]
 
 
 class SharedResults(unittest.TestCase):

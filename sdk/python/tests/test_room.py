@@ -1,4 +1,4 @@
-"""An errand ends after a call that the node might refuse."""
+"""An invocation ends after a call that the node might refuse."""
 
 from __future__ import annotations
 
@@ -11,8 +11,8 @@ from typing import Any
 from unittest.mock import Mock, patch
 
 from troupe import Entity, NotFound, durable
-from troupe.errands import Errands
-from troupe.frames import errands_of
+from troupe.frames import invocations_of
+from troupe.invocations import Invocations
 from troupe.kinds import Kind
 from troupe.room import Room
 from troupe.test import World
@@ -63,17 +63,20 @@ class Rooms(unittest.TestCase):
 
     def heads(self, methods: str, **amounts: int) -> str:
         """Run methods in both ways. Those with a ! are durable messages."""
-        errands = Errands({"till": Kind(Till, Entity)}, Mock(), Mock())
+        invocations = Invocations({"till": Kind(Till, Entity)}, Mock(), Mock())
 
-        def errand() -> Any:
+        def invocation() -> Any:
             calls = [
                 ["call", name.lstrip("!"), None, 0, 1, {"message": True} if name[0] == "!" else {}]
                 for name in methods.split()
             ]
             room = {**json.loads(ROOM), **amounts}
-            return errands_of([[1, "till", "a", None, 0, False, calls, None, room]])[0]
+            return invocations_of([[1, "till", "a", None, 0, False, calls, None, room]])[0]
 
-        answers = errands.run(errand()), asyncio.run(errands.run_side_by_side(errand()))
+        answers = (
+            invocations.run(invocation()),
+            asyncio.run(invocations.run_side_by_side(invocation())),
+        )
         first, second = (" ".join(each[0] for each in json.loads(text)[1]) for text in answers)
         self.assertEqual(first, second)
         return first
@@ -84,13 +87,13 @@ class Rooms(unittest.TestCase):
             whole = re.sub(r"<(\d+)>", lambda found: "x" * int(found[1]), effect)
             self.assertEqual(verdict == "certain", Room(json.loads(ROOM)).take([whole]), effect)
 
-    def test_calls_that_send_and_remind_share_an_errand_while_there_is_room(self) -> None:
+    def test_calls_that_send_and_remind_share_an_invocation_while_there_is_room(self) -> None:
         self.assertEqual("durable durable durable", self.heads("buy " * 64))
         self.assertEqual(2 * 3, ran.call_count)
         self.assertEqual(64, len(self.heads("buy " * 64, sends=5000, reminders=5000).split()))
         self.assertEqual("durable", self.heads("buy " * 64, plan_bytes=50))
 
-    def test_a_large_state_a_deletion_and_a_failed_message_end_the_errand(self) -> None:
+    def test_a_large_state_a_deletion_and_a_failed_message_end_the_invocation(self) -> None:
         self.assertEqual("durable durable", self.heads("pay grow pay"))
         self.assertEqual("delete", self.heads("end pay"))
         self.assertEqual("refused durable refused", self.heads("fail !pay !fail !pay"))
@@ -98,7 +101,7 @@ class Rooms(unittest.TestCase):
     def test_the_result_that_fills_a_frame_is_sent_and_no_further_call_runs(self) -> None:
         for most, heads in ((50, "durable durable"), (5, "durable")):
             ran.reset_mock()
-            with patch("troupe.errands.SURELY_FITS", most):
+            with patch("troupe.invocations.SURELY_FITS", most):
                 self.assertEqual(heads, self.heads("pay pay pay"))
             self.assertEqual(2 * len(heads.split()), ran.call_count)
 

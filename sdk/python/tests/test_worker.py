@@ -73,8 +73,8 @@ class Calls(unittest.TestCase):
     def test_a_failure_is_logged_with_the_authors_frames_only(self) -> None:
         with self.assertRaises(Refused):
             self.node.call("box/a", "spoil", how="raise")
-        ((errand, level, text, _),) = self.node.logs
-        self.assertEqual((1, "error"), (errand, level))
+        ((invocation, level, text, _),) = self.node.logs
+        self.assertEqual((1, "error"), (invocation, level))
         self.assertIn("Box.spoil failed", text)
         self.assertIn('raise ValueError("this is\\nspoilt")', text)
         self.assertEqual(1, text.count('File "'))
@@ -257,14 +257,18 @@ class Waiting(unittest.TestCase):
         self.request = self.node.request
 
     def test_entities_wait_side_by_side(self) -> None:
-        slow = self.node.errand(1, "slow/a", self.request("step", seconds=0.5))
-        errands = [self.node.errand(n, f"slow/{n}", self.request("quick")) for n in (2, 3)]
-        self.node.send({"do": [slow, *errands]})
-        self.assertEqual([2, 3], sorted(errand for errand, _ in self.node.gather("done", 2)))
+        slow = self.node.invocation(1, "slow/a", self.request("step", seconds=0.5))
+        invocations = [self.node.invocation(n, f"slow/{n}", self.request("quick")) for n in (2, 3)]
+        self.node.send({"do": [slow, *invocations]})
+        self.assertEqual(
+            [2, 3], sorted(invocation for invocation, _ in self.node.gather("done", 2))
+        )
         self.assertEqual([[1, [["durable", 1, {"steps": 1}, []]]]], self.node.receive("done"))
 
     def test_asking_another_entity(self) -> None:
-        self.node.send({"do": [self.node.errand(8, "slow/a", self.request("count_of", box="b"))]})
+        self.node.send(
+            {"do": [self.node.invocation(8, "slow/a", self.request("count_of", box="b"))]}
+        )
         (one, two) = self.node.gather("call", 2)
         key = self.node.random
         self.assertEqual([8, f"{key}.1", "box", "b", "put", {"name": "asked"}, 2000], one[1:])
@@ -273,7 +277,9 @@ class Waiting(unittest.TestCase):
         self.assertEqual([[8, [["durable", 42, {"steps": 42}, []]]]], self.node.receive("done"))
 
     def test_a_refusal_of_another_entity(self) -> None:
-        self.node.send({"do": [self.node.errand(8, "slow/a", self.request("count_of", box="b"))]})
+        self.node.send(
+            {"do": [self.node.invocation(8, "slow/a", self.request("count_of", box="b"))]}
+        )
         ((n, *_), _) = self.node.gather("call", 2)
         self.node.send({"answer": [[n, "NOT_FOUND", "no box"]]})
         self.assertEqual([[8, [["refused", "NOT_FOUND", "no box", {}]]]], self.node.receive("done"))
@@ -293,18 +299,18 @@ class Waiting(unittest.TestCase):
 
     def test_answers_do_not_wait_for_a_slow_call(self) -> None:
         file = Path(self.node.folder.name, "go on")
-        quick = self.node.errand(1, "plain/a", self.request("add"))
-        slow = self.node.errand(2, "plain/b", self.request("wait_for", file=str(file)))
+        quick = self.node.invocation(1, "plain/a", self.request("add"))
+        slow = self.node.invocation(2, "plain/b", self.request("wait_for", file=str(file)))
         self.node.send({"do": [quick, slow]})
-        self.assertEqual([1], [errand for errand, _ in self.node.receive("done")])
+        self.assertEqual([1], [invocation for invocation, _ in self.node.receive("done")])
         file.touch()
-        self.assertEqual([2], [errand for errand, _ in self.node.receive("done")])
+        self.assertEqual([2], [invocation for invocation, _ in self.node.receive("done")])
 
-    def test_errands_behind_a_blocking_method_are_declined(self) -> None:
+    def test_invocations_behind_a_blocking_method_are_declined(self) -> None:
         node = self.node
 
-        def errand(number: int, entity: str, method: str, **request: Any) -> list[Any]:
-            return node.errand(number, entity, self.request(method, **request))
+        def invocation(number: int, entity: str, method: str, **request: Any) -> list[Any]:
+            return node.invocation(number, entity, self.request(method, **request))
 
         def done() -> list[int]:
             return [number for number, _ in node.receive("done")]
@@ -313,22 +319,25 @@ class Waiting(unittest.TestCase):
         for n, entity, method in ((1, "plain/a", "wait_for"), (11, "slow/a", "compute")):
             with self.subTest(method):
                 file = Path(node.folder.name, method)
-                blocks = errand(n + 1, entity, method, file=str(file))
-                behind = errand(n + 2, "slow/b", "prompt"), errand(n + 3, "plain/b", "add")
-                node.send({"do": [errand(n, "slow/w", "prompt"), blocks, *behind]})
+                blocks = invocation(n + 1, entity, method, file=str(file))
+                behind = invocation(n + 2, "slow/b", "prompt"), invocation(n + 3, "plain/b", "add")
+                node.send({"do": [invocation(n, "slow/w", "prompt"), blocks, *behind]})
                 self.assertEqual([n], done())
                 self.assertEqual([[n + 1]] * 2, [node.receive("decline") for _ in range(2)])
-                unread = [errand(n + 4, "plain/c", "add"), errand(n + 5, "slow/c", "prompt")]
+                unread = [
+                    invocation(n + 4, "plain/c", "add"),
+                    invocation(n + 5, "slow/c", "prompt"),
+                ]
                 node.send({"declined": []}, {"do": unread}, {"declined": []})
                 file.touch()
                 self.assertEqual([n + 1], done())
                 while node.receive("busy"):  # the empty report follows the last `decline`
                     pass
                 node.send(*({"declined": []} for _ in node.take_all("decline")))
-                node.send({"do": [errand(n + 6, "slow/d", "prompt")]})
+                node.send({"do": [invocation(n + 6, "slow/d", "prompt")]})
                 self.assertEqual([n + 6], done())
 
-    def test_a_second_decline_includes_the_errands_that_were_skipped(self) -> None:
+    def test_a_second_decline_includes_the_invocations_that_were_skipped(self) -> None:
         starts = Starts()
         self.assertTrue(starts.admit(1))
         self.assertEqual(1, starts.decline())
@@ -338,7 +347,7 @@ class Waiting(unittest.TestCase):
     def test_a_worker_with_a_slow_call_shows_that_it_lives(self) -> None:
         file = Path(self.node.folder.name, "go on")
         call = self.request("wait_for", file=str(file))
-        self.node.send({"do": [self.node.errand(1, "plain/a", call)]}, {"ping": []})
+        self.node.send({"do": [self.node.invocation(1, "plain/a", call)]}, {"ping": []})
         self.assertEqual([], self.node.receive("pong"))
         file.touch()
         ((_, (result,)),) = self.node.receive("done")
@@ -352,8 +361,10 @@ class Waiting(unittest.TestCase):
         results = self.node.run("slow/a", self.request("closed"), self.request("quick"))
         self.assertEqual(["failed", "durable"], [result[0] for result in results])
 
-    def test_a_cancelled_errand_has_no_answer(self) -> None:
-        self.node.send({"do": [self.node.errand(5, "slow/a", self.request("step", seconds=60))]})
+    def test_a_cancelled_invocation_has_no_answer(self) -> None:
+        self.node.send(
+            {"do": [self.node.invocation(5, "slow/a", self.request("step", seconds=60))]}
+        )
         self.node.send({"cancel": [5, 77]})
         self.assertEqual(1, self.node.call("slow/a", "quick"))
 
@@ -412,29 +423,29 @@ class Life(unittest.TestCase):
     def test_large_answers(self) -> None:
         with closing(Node(TROUBLE)) as node:
             calls = [node.request("big", mib=3) for _ in range(3)]
-            node.send({"do": [node.errand(n, f"plain/{n}", *calls) for n in (1, 2)]})
+            node.send({"do": [node.invocation(n, f"plain/{n}", *calls) for n in (1, 2)]})
             for n in (1, 2):
-                ((errand, results),) = node.receive("done")
-                self.assertEqual(n, errand)
+                ((invocation, results),) = node.receive("done")
+                self.assertEqual(n, invocation)
                 self.assertEqual([3 << 20], [len(result[1]) for result in results])
             with self.assertRaisesRegex(Refused, "RESOURCE_EXHAUSTED.*17 MiB"):
                 node.call("plain/a", "big", mib=17)
 
     def test_the_node_sends_it_away(self) -> None:
         with closing(Node(TROUBLE)) as node:
-            node.send({"do": [node.errand(1, "slow/a", node.request("step", seconds=0.1))]})
+            node.send({"do": [node.invocation(1, "slow/a", node.request("step", seconds=0.1))]})
             node.send({"leave": []})
             self.assertEqual(1, len(node.receive("done")))
             self.assertEqual(0, node.process.wait(PATIENCE))
 
     def test_it_is_asked_to_end(self) -> None:
         with closing(Node(TROUBLE)) as node:
-            node.send({"do": [node.errand(1, "slow/a", node.request("count_of", box="b"))]})
+            node.send({"do": [node.invocation(1, "slow/a", node.request("count_of", box="b"))]})
             calls = node.gather("call", 2)
             self.assertEqual(1, node.call("plain/a", "add"))
             node.process.send_signal(signal.SIGTERM)
             self.assertEqual([], node.receive("leave"))
-            time.sleep(0.5)  # a worker that ignored the open errand would close meanwhile
+            time.sleep(0.5)  # a worker that ignored the open invocation would close meanwhile
             node.send({"answer": [[n, "OK", 1] for n, *_ in calls]})
             self.assertEqual(1, len(node.receive("done")))
             self.assertEqual(0, node.process.wait(PATIENCE))

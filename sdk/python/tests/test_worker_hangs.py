@@ -23,7 +23,7 @@ class Hangs(unittest.TestCase):
         return node
 
     def begin(self, node, method, **request):
-        node.send({"do": [node.errand(1, "stuck/a", node.request(method, **request))]})
+        node.send({"do": [node.invocation(1, "stuck/a", node.request(method, **request))]})
 
     def hang_up(self, node):
         node.process.release()

@@ -3,8 +3,8 @@
  *
  *     node tests/bench.ts
  *
- * Beside the worker of this package runs a bare one, which reads errands and answers with the states as they were. So the
- * figures can be compared on any machine.
+ * Beside the worker of this package runs a bare one, which reads invocations and answers with the states as they were.
+ * So the figures can be compared on any machine.
  */
 import { type ChildProcess, spawn } from "node:child_process";
 import { once } from "node:events";
@@ -27,11 +27,11 @@ function processorTime(process: ChildProcess): number {
   );
 }
 
-function frame(method: string, errands: number, calls: number): Buffer {
+function frame(method: string, invocations: number, calls: number): Buffer {
   const request = { by: 2, at: 1766500000.25, note: "x".repeat(57) };
   const state = { value: 17, at: 1766500000.123, note: "y".repeat(150) };
   const call = ["call", method, request, 1766500000000, 81723, {}];
-  const all = Array.from({ length: errands }, (_, n) => [
+  const all = Array.from({ length: invocations }, (_, n) => [
     n,
     "counter",
     String(n),
@@ -49,7 +49,7 @@ function frame(method: string, errands: number, calls: number): Buffer {
 class Worker {
   readonly #process: ChildProcess;
   readonly #link: Socket;
-  #answers = 0; // to errands
+  #answers = 0; // to invocations
   #rest = Buffer.alloc(0);
   #news = () => {};
 
@@ -86,18 +86,18 @@ class Worker {
   }
 
   /** Returns calls for each second of the worker's processor time. */
-  async measure(method: string, errands: number, calls: number): Promise<number> {
-    const data = frame(method, errands, calls);
-    const n = Math.floor(CALLS / errands / calls);
+  async measure(method: string, invocations: number, calls: number): Promise<number> {
+    const data = frame(method, invocations, calls);
+    const n = Math.floor(CALLS / invocations / calls);
     let best = 0;
     for (let round = 0; round < ROUNDS; round++) {
       const [time, answers] = [processorTime(this.#process), this.#answers];
       for (let i = 0; i < n; i++) {
         this.#link.write(data);
-        await this.#until(answers + (i + 1 - UNDER_WAY) * errands);
+        await this.#until(answers + (i + 1 - UNDER_WAY) * invocations);
       }
-      await this.#until(answers + n * errands);
-      best = Math.max(best, (1000 * n * errands * calls) / (processorTime(this.#process) - time));
+      await this.#until(answers + n * invocations);
+      best = Math.max(best, (1000 * n * invocations * calls) / (processorTime(this.#process) - time));
     }
     return best;
   }
@@ -115,20 +115,20 @@ const ours = await Worker.start(folder, here("../dist/worker/main.js"), here("ki
 const show = (name: string, ...all: unknown[]) =>
   console.log(name.padEnd(42) + all.map((a) => String(a).padStart(10)).join(""));
 show("calls for each second of processor time", "bare", "changes", "reads", "ratio");
-for (const [errands, calls] of [
+for (const [invocations, calls] of [
   [1, 64],
   [1, 16],
   [64, 1],
   [1, 1],
 ] as const) {
   const figures = [
-    await bare.measure("add", errands, calls),
-    await ours.measure("add", errands, calls),
-    await ours.measure("get", errands, calls),
+    await bare.measure("add", invocations, calls),
+    await ours.measure("add", invocations, calls),
+    await ours.measure("get", invocations, calls),
   ];
   const ratio = (figures[1]! / figures[0]!).toFixed(2);
   show(
-    `frames of ${errands} errands of ${calls} calls`,
+    `frames of ${invocations} invocations of ${calls} calls`,
     ...figures.map((f) => Math.round(f).toLocaleString("en")),
     ratio,
   );

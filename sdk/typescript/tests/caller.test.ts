@@ -83,7 +83,7 @@ describe("callers", needs("troupe-world"), () => {
     await assert.rejects(async () => await world.get(Desk, "a", { caller: "a".repeat(256) }).who(), /255 bytes/);
   });
 
-  test("calls of one errand have their own callers", async () => {
+  test("calls of one invocation have their own callers", async () => {
     const world = new World(Desk);
     const ann = { ...ANN, claims: { shop: 7 } };
     const callers = [ann, ann, NOBODY, ann, ANN, { ...ANN, name: "bob" }, NOBODY];

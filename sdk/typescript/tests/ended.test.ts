@@ -4,10 +4,10 @@ import { test } from "node:test";
 import { Entity, notFound } from "../src/index.ts";
 import { World } from "../src/test/index.ts";
 import { mayOutliveCall } from "../src/worker/ended.ts";
-import { Errands } from "../src/worker/errands.ts";
+import { Invocations } from "../src/worker/invocations.ts";
 import { kindOf } from "../src/worker/kinds.ts";
 import { watchLateWrites } from "../src/worker/late.ts";
-import { type CallFrame, decodeErrand } from "../src/worker/protocol/messages.ts";
+import { type CallFrame, decodeInvocation } from "../src/worker/protocol/messages.ts";
 import { NOBODY } from "../src/worker/surroundings.ts";
 import { until } from "./children.ts";
 
@@ -93,10 +93,12 @@ class List extends Entity {
 /** Runs an invocation of a List, and returns the state of its last result. */
 async function invoke(...calls: [method: string, request?: unknown][]): Promise<any> {
   const frames = calls.map(([method, request]): CallFrame => ["call", method, request ?? null, 0, 1]);
-  const errands = new Errands(new Map([["list", kindOf(List)]]), NOBODY);
+  const invocations = new Invocations(new Map([["list", kindOf(List)]]), NOBODY);
   const state = { items: [], rows: [{ n: 1 }], others: [] };
   const answer = await new Promise<string>((resolve) => {
-    const atOnce = errands.run(decodeErrand([1, "list", "a", state, 0, false, frames]), (_, text) => resolve(text));
+    const atOnce = invocations.run(decodeInvocation([1, "list", "a", state, 0, false, frames]), (_, text) =>
+      resolve(text),
+    );
     if (atOnce !== undefined) resolve(atOnce);
   });
   return JSON.parse(answer)[1].at(-1)[2];

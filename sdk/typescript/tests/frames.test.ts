@@ -14,9 +14,9 @@ let node: Node;
 before(async () => (node = await Node.start(kinds("odd.ts"))));
 after(() => node.close());
 
-/** Sends errands, with a text in the place of "?", and returns the beginning of each result. */
-async function results(text: string, ...errands: unknown[][]): Promise<unknown[][][]> {
-  node.send(JSON.stringify({ do: errands }).replaceAll('"?"', () => text));
+/** Sends invocations, with a text in the place of "?", and returns the beginning of each result. */
+async function results(text: string, ...invocations: unknown[][]): Promise<unknown[][][]> {
+  node.send(JSON.stringify({ do: invocations }).replaceAll('"?"', () => text));
   const done = (await node.receive("done")) as [number, unknown[][]][];
   return done.map(([, all]) => all.map((result) => result.slice(0, 2)));
 }
@@ -29,8 +29,8 @@ test("only the call with the number is refused", async () => {
     const put = (value: unknown) => node.request("put", value);
     const found = await results(
       text,
-      node.errand(1, "odd/a", put(1), put("?"), put(1)),
-      node.errand(2, "odd/b", node.request("topic", "?", "event"), put(1)),
+      node.invocation(1, "odd/a", put(1), put("?"), put(1)),
+      node.invocation(2, "odd/b", node.request("topic", "?", "event"), put(1)),
       [3, "odd", "c", { anything: "?" }, 0, false, [node.request("", null, "judge")]],
     );
     assert.deepEqual(found, [[good, refused, good], [refused, good], [refused]]);
@@ -39,18 +39,18 @@ test("only the call with the number is refused", async () => {
 
 test("a state that is nested too deep", async () => {
   const calls = [node.request("", null, "judge"), node.request("", null, "start")];
-  const errand = [1, "odd", "a", { anything: "?" }, 0, false, calls];
-  assert.deepEqual(await results("[".repeat(120) + "]".repeat(120), errand), [[refused, refused]]);
+  const invocation = [1, "odd", "a", { anything: "?" }, 0, false, calls];
+  assert.deepEqual(await results("[".repeat(120) + "]".repeat(120), invocation), [[refused, refused]]);
 });
 
 test("a text with millions of escapes beside a form", async () => {
   const text = `[{"$date":"2030-01-01T00:00:00.000Z"},"${'a\\"'.repeat(4_000_000)}"]`;
-  const [[result] = []] = await results(text, node.errand(1, "odd/a", node.request("clear", "?")));
+  const [[result] = []] = await results(text, node.invocation(1, "odd/a", node.request("clear", "?")));
   assert.deepEqual(result, ["durable", null]);
 });
 
 test("an answer with such a number", async () => {
-  node.send({ do: [node.errand(1, "odd/a", node.request("relay"))] });
+  node.send({ do: [node.invocation(1, "odd/a", node.request("relay"))] });
   node.send(`{"answer":[[${(await node.receive("call"))[0][0]},"OK",1e999]]}`);
   assert.deepEqual((await node.receive("done"))[0][1][0].slice(0, 2), refused);
 });
@@ -65,7 +65,7 @@ test("an error with a very long text", async () => {
   assert.ok(JSON.stringify([result, node.logs]).length < 1e6);
 });
 
-test("the next call of an errand does not change an assigned constant", async () => {
+test("the next call of an invocation does not change an assigned constant", async () => {
   const all = await node.run("odd/d", ...["clear", "add", "add"].map((method) => node.request(method)));
   assert.deepEqual(
     all.map(([, reply]) => reply),

@@ -36,7 +36,7 @@ export class Node {
   readonly versions: Record<string, number> = {};
   /** The text of the last message of each name: for what `JSON.parse` would change. */
   readonly texts: Record<string, string> = {};
-  logs: [errand: number, level: string, text: string][] = [];
+  logs: [invocation: number, level: string, text: string][] = [];
   hello: any;
   now = 1_800_000_000_000;
   random = 0;
@@ -181,22 +181,22 @@ export class Node {
     return this.#messages.filter((message) => name in message).length;
   }
 
-  // ---- errands ----
+  // ---- invocations ----
 
   /** Returns a call. */
   request(method: string, request: unknown = null, type = "call", extra: object = {}): Call {
     return [type, method, request, this.now, ++this.random, extra];
   }
 
-  /** Returns an errand of an entity: its state, and calls. */
-  errand(number: number, entity: string, ...calls: Call[]): unknown[] {
+  /** Returns an invocation of an entity: its state, and calls. */
+  invocation(number: number, entity: string, ...calls: Call[]): unknown[] {
     const [kind, id] = entity.split("/") as [string, string];
     return [number, kind, id, this.states[entity] ?? null, this.versions[kind] ?? 0, false, calls];
   }
 
   /** Has some calls run, keeps the states, and returns the results. */
   async run(entity: string, ...calls: Call[]): Promise<any[]> {
-    this.send({ do: [this.errand(1, entity, ...calls)] });
+    this.send({ do: [this.invocation(1, entity, ...calls)] });
     const [[, results]] = (await this.receive("done")) as [[number, any[]]];
     for (const [keep, , state] of results) {
       if (keep === "delete") delete this.states[entity];

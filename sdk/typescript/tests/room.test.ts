@@ -1,13 +1,13 @@
-/** An errand ends after a call that the node might refuse. */
+/** An invocation ends after a call that the node might refuse. */
 import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { test } from "node:test";
 import { Entity, notFound } from "../src/index.ts";
 import { World } from "../src/test/index.ts";
-import { Errands } from "../src/worker/errands.ts";
+import { Invocations } from "../src/worker/invocations.ts";
 import { SURELY_FITS } from "../src/worker/frames.ts";
 import { kindOf } from "../src/worker/kinds.ts";
-import { type CallFrame, decodeErrand, type RoomFrame } from "../src/worker/protocol/messages.ts";
+import { type CallFrame, decodeInvocation, type RoomFrame } from "../src/worker/protocol/messages.ts";
 import { Room } from "../src/worker/room.ts";
 import { NOBODY } from "../src/worker/surroundings.ts";
 
@@ -66,8 +66,8 @@ function heads(methods: string, given = room()): string {
   const calls = methods
     .split(" ")
     .map((name): CallFrame => ["call", name.replace("!", ""), null, 0, 1, name[0] === "!" ? { message: true } : {}]);
-  const errands = new Errands(new Map([["till", kindOf(Till)]]), NOBODY);
-  const answer = errands.run(decodeErrand([1, "till", "a", null, 0, false, calls, null, given]), () => {});
+  const invocations = new Invocations(new Map([["till", kindOf(Till)]]), NOBODY);
+  const answer = invocations.run(decodeInvocation([1, "till", "a", null, 0, false, calls, null, given]), () => {});
   return (JSON.parse(answer!)[1] as string[][]).map(([head]) => head).join(" ");
 }
 
@@ -79,7 +79,7 @@ test("effects are judged as the table says", () => {
   }
 });
 
-test("calls that send and remind share an errand while there is room", () => {
+test("calls that send and remind share an invocation while there is room", () => {
   const many = Array<string>(64).fill("buy").join(" ");
   assert.equal(heads(many, { ...room(), sends: 5000, reminders: 5000 }).split(" ").length, 64);
   runs = 0;
@@ -88,7 +88,7 @@ test("calls that send and remind share an errand while there is room", () => {
   assert.equal(heads(many, { ...room(), plan_bytes: 50 }), "durable");
 });
 
-test("a large state, a deletion and a failed message end the errand", () => {
+test("a large state, a deletion and a failed message end the invocation", () => {
   assert.equal(heads("pay grow pay"), "durable durable");
   assert.equal(heads("end pay"), "delete");
   assert.equal(heads("fail !pay !fail !pay"), "refused durable refused");

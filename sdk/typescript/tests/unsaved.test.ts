@@ -5,9 +5,9 @@ import { test } from "node:test";
 import { currentCall, Entity, index, log, table } from "../src/index.ts";
 import { World } from "../src/test/index.ts";
 import type { EntityClass } from "../src/worker/entity.ts";
-import { Errands } from "../src/worker/errands.ts";
+import { Invocations } from "../src/worker/invocations.ts";
 import { kindOf } from "../src/worker/kinds.ts";
-import { type CallFrame, decodeErrand } from "../src/worker/protocol/messages.ts";
+import { type CallFrame, decodeInvocation } from "../src/worker/protocol/messages.ts";
 import { NOBODY } from "../src/worker/surroundings.ts";
 import { read, write } from "../src/values.ts";
 
@@ -24,10 +24,10 @@ async function invoke(cls: EntityClass, state: object | null, ...methods: string
     ask: () => Promise.reject(new Error("refused")),
     read: async (_: unknown, query: string) => ({ entries: entries(query) }),
   };
-  const errands = new Errands(new Map([["k", kindOf(cls)]]), around);
-  const errand = decodeErrand([1, "k", "1", read(write(state, "state")), 0, false, calls, { lines: [1, 3] }]);
+  const invocations = new Invocations(new Map([["k", kindOf(cls)]]), around);
+  const invocation = decodeInvocation([1, "k", "1", read(write(state, "state")), 0, false, calls, { lines: [1, 3] }]);
   const answer = await new Promise<string>((resolve) => {
-    const atOnce = errands.run(errand, (_, text) => resolve(text));
+    const atOnce = invocations.run(invocation, (_, text) => resolve(text));
     if (atOnce !== undefined) resolve(atOnce);
   });
   return JSON.parse(answer)[1];

@@ -32,7 +32,7 @@ describe("the watchdog", { concurrency: true }, () => {
     test(`lets ${method} block within its timeout, next to a method with a short one`, () =>
       withWorker([process.execPath], async (node) => {
         const [slow, quick] = [node.request(method), node.request("quick")];
-        node.send({ do: [node.errand(1, "blocker/a", slow), node.errand(2, "blocker/b", quick)] });
+        node.send({ do: [node.invocation(1, "blocker/a", slow), node.invocation(2, "blocker/b", quick)] });
         const replies = new Map<number, unknown>();
         while (replies.size < 2) for (const [n, results] of await node.receive("done")) replies.set(n, results[0][1]);
         assert.equal(replies.get(1), "awake");
@@ -43,9 +43,9 @@ describe("the watchdog", { concurrency: true }, () => {
     withWorker([process.execPath], async (node) => {
       // Not `loop`: V8 can take 0.3 s of CPU time to terminate a loop, which a busy machine stretches past the watchdog's limit.
       const retried = (n: number) => [n, "blocker", String(n), null, 0, true, [node.request("wait")]];
-      const errands = Array.from({ length: 40 }, (_, i) => retried(i + 1));
-      node.send({ do: errands });
-      for (let n = 0; n < errands.length;) n += (await node.receive("done")).length;
+      const invocations = Array.from({ length: 40 }, (_, i) => retried(i + 1));
+      node.send({ do: invocations });
+      for (let n = 0; n < invocations.length;) n += (await node.receive("done")).length;
       assert.equal((await node.call("blocker/a", "quick"))[0], "read");
     }));
 

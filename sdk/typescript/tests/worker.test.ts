@@ -85,8 +85,8 @@ describe("calls, and what they leave to the calls after them", () => {
   test("a failure is logged with the author's frames only", async () => {
     node.logs = [];
     await node.call("box/a", "spoil", { how: "throw" });
-    const [[errand, level, text]] = node.logs as [any];
-    assert.deepEqual([errand, level], [1, "error"]);
+    const [[invocation, level, text]] = node.logs as [any];
+    assert.deepEqual([invocation, level], [1, "error"]);
     assert.match(
       text,
       new RegExp(`^Box\\.spoil failed\nRangeError: this is\nspoilt\n +at \\S+ \\(${at("new RangeError")}:15\\)$`),
@@ -129,8 +129,11 @@ describe("calls, and what they leave to the calls after them", () => {
         random.next().value,
       ]);
       const state = write(Object.fromEntries(members), "a state");
-      const errand = JSON.stringify(node.errand(1, "plain/random", request("same"))).replace("null", () => state);
-      node.send(`{"do":[${errand}]}`);
+      const invocation = JSON.stringify(node.invocation(1, "plain/random", request("same"))).replace(
+        "null",
+        () => state,
+      );
+      node.send(`{"do":[${invocation}]}`);
       await node.receive("done");
       const [[, [result]]] = read(node.texts["done"]!).done;
       assert.deepEqual([result[0], result[2]], ["durable", read(state)], state);
@@ -268,8 +271,8 @@ describe("effects", () => {
 
 describe("async methods", () => {
   test("entities wait side by side", async () => {
-    const slow = node.errand(1, "slow/a", request("step", { ms: 300 }));
-    node.send({ do: [slow, ...[2, 3].map((n) => node.errand(n, `slow/${n}`, request("quick")))] });
+    const slow = node.invocation(1, "slow/a", request("step", { ms: 300 }));
+    node.send({ do: [slow, ...[2, 3].map((n) => node.invocation(n, `slow/${n}`, request("quick")))] });
     assert.deepEqual(
       (await node.receive("done")).map(([n]: any) => n),
       [2, 3],
@@ -278,7 +281,7 @@ describe("async methods", () => {
   });
 
   test("asking another entity", async () => {
-    node.send({ do: [node.errand(8, "slow/a", request("count_of", { box: "b" }), request("quick"))] });
+    node.send({ do: [node.invocation(8, "slow/a", request("count_of", { box: "b" }), request("quick"))] });
     const [one, two] = await node.receive("call");
     assert.deepEqual(one.slice(1), [8, `${node.random - 1}.1`, "box", "b", "put", { name: "asked" }, 2000]);
     assert.deepEqual(two.slice(1), [8, `${node.random - 1}.2`, "box", "b", "peek", null, 5000]);
@@ -296,14 +299,14 @@ describe("async methods", () => {
   });
 
   test("an answer without a value", async () => {
-    node.send({ do: [node.errand(8, "slow/a", request("touch_box"))] });
+    node.send({ do: [node.invocation(8, "slow/a", request("touch_box"))] });
     const [[n]] = await node.receive("call");
     node.send({ answer: [[n, "OK", null]] });
     assert.deepEqual(await node.receive("done"), [[8, [["read", true, null, []]]]]);
   });
 
   test("a refusal of another entity", async () => {
-    node.send({ do: [node.errand(8, "slow/a", request("count_of", { box: "b" }))] });
+    node.send({ do: [node.invocation(8, "slow/a", request("count_of", { box: "b" }))] });
     const [[n]] = await node.receive("call");
     node.send({ answer: [[n, "NOT_FOUND", "no box"]] });
     const cause = { reason: "NODE", execution: "MAY_HAVE_RUN", passed_on: true };
@@ -322,8 +325,8 @@ describe("async methods", () => {
     );
   });
 
-  test("a cancelled errand has no answer", async () => {
-    node.send({ do: [node.errand(5, "slow/a", request("step", { ms: 200 }))] }, { cancel: [5, 77] });
+  test("a cancelled invocation has no answer", async () => {
+    node.send({ do: [node.invocation(5, "slow/a", request("step", { ms: 200 }))] }, { cancel: [5, 77] });
     assert.deepEqual(await node.call("slow/c", "step", { ms: 300 }), ["durable", 1, { steps: 1 }, []]);
   });
 });
@@ -331,7 +334,7 @@ describe("async methods", () => {
 describe("what is printed", () => {
   const lines = () => node.logs.map((line) => line.slice(0, 3));
 
-  test("is in the node's log, with its errand", async () => {
+  test("is in the node's log, with its invocation", async () => {
     node.logs = [];
     await node.call("plain/a", "talk");
     assert.deepEqual(lines(), [
@@ -349,10 +352,10 @@ describe("what is printed", () => {
 
 test("large answers", async () => {
   const calls = [1, 2, 3].map(() => request("big", { mib: 3 }));
-  node.send({ do: [1, 2].map((n) => node.errand(n, `plain/${n}`, ...calls)) });
+  node.send({ do: [1, 2].map((n) => node.invocation(n, `plain/${n}`, ...calls)) });
   for (const n of [1, 2]) {
-    const [[errand, results]] = await node.receive("done");
-    assert.equal(errand, n);
+    const [[invocation, results]] = await node.receive("done");
+    assert.equal(invocation, n);
     assert.ok(results.length >= 1 && results.every(([, text]: any) => text.length === 3 << 20));
   }
   const both = await node.run("plain/a", request("big", { mib: 5 }), request("big", { mib: 11 }));
@@ -434,7 +437,7 @@ describe("how workers begin and end", () => {
 
   test("the node sends it away", () =>
     alone(async (node) => {
-      node.send({ do: [node.errand(1, "slow/a", node.request("step", { ms: 100 }))] }, { leave: [] });
+      node.send({ do: [node.invocation(1, "slow/a", node.request("step", { ms: 100 }))] }, { leave: [] });
       assert.equal((await node.receive("done")).length, 1);
       assert.equal(await node.exit(), 0);
     }));
@@ -442,7 +445,7 @@ describe("how workers begin and end", () => {
   test("it is asked to end", () =>
     alone(async (node) => {
       const file = join(node.folder, "go on");
-      node.send({ do: [node.errand(2, "slow/a", node.request("wait_for", { file }))] });
+      node.send({ do: [node.invocation(2, "slow/a", node.request("wait_for", { file }))] });
       await node.call("plain/a", "add");
       node.process.kill("SIGTERM");
       assert.deepEqual(await node.receive("leave"), []);
@@ -451,9 +454,9 @@ describe("how workers begin and end", () => {
       assert.equal(await node.exit(), 0);
     }));
 
-  test("after SIGTERM, it does not run an errand that it can no longer answer", () =>
+  test("after SIGTERM, it does not run an invocation that it can no longer answer", () =>
     alone(async (node) => {
-      node.sendAtEnd({ do: [node.errand(1, "plain/a", node.request("reject"))] });
+      node.sendAtEnd({ do: [node.invocation(1, "plain/a", node.request("reject"))] });
       node.process.kill("SIGTERM");
       assert.equal(await node.exit(), 0, node.printed);
     }));
@@ -500,8 +503,8 @@ describe("how workers begin and end", () => {
 
   test("a handler that never returns is named, and refused the next time", () =>
     alone(async (node) => {
-      const quick = node.errand(1, "plain/a", node.request("add"));
-      const hanging = node.errand(2, "plain/b", node.request("hang"));
+      const quick = node.invocation(1, "plain/a", node.request("add"));
+      const hanging = node.invocation(2, "plain/b", node.request("hang"));
       node.send({ do: [quick, hanging] }, { ping: [] });
       assert.deepEqual(
         (await node.receive("done")).map(([n]: any) => n),
@@ -524,7 +527,7 @@ describe("how workers begin and end", () => {
   test("the node is told which handler holds up others, and when it does no more", () =>
     alone(async (node) => {
       const file = join(node.folder, "go on");
-      node.send({ do: [node.errand(7, "slow/a", node.request("compute", { file }))] });
+      node.send({ do: [node.invocation(7, "slow/a", node.request("compute", { file }))] });
       let busy = await node.receive("busy");
       assert.deepEqual(busy, [7]);
       writeFileSync(file, "");
@@ -532,17 +535,17 @@ describe("how workers begin and end", () => {
       assert.equal((await node.receive("done"))[0][0], 7);
     }));
 
-  test("errands behind a blocking handler are declined, and never start", () =>
+  test("invocations behind a blocking handler are declined, and never start", () =>
     alone(async (node) => {
       const file = join(node.folder, "go on");
-      const add = (n: number) => node.errand(n, `plain/${n}`, node.request("add"));
+      const add = (n: number) => node.invocation(n, `plain/${n}`, node.request("add"));
       node.send({ welcome: { features: ["history", "decline"] } });
-      node.send({ do: [node.errand(1, "slow/a", node.request("compute", { file, twice: true })), add(2)] });
+      node.send({ do: [node.invocation(1, "slow/a", node.request("compute", { file, twice: true })), add(2)] });
       assert.deepEqual([await node.receive("decline"), await node.receive("decline")], [[1], [1]]);
       node.send({ do: [add(3)] }, { declined: [] }, { do: [add(4)] });
       writeFileSync(file, "");
       await until(() => !existsSync(file), "the second block");
-      assert.deepEqual(await node.receive("decline"), [1]); // includes the errands that the worker has skipped
+      assert.deepEqual(await node.receive("decline"), [1]); // includes the invocations that the worker has skipped
       node.send({ declined: [] });
       writeFileSync(file, "");
       assert.deepEqual(

@@ -29,7 +29,7 @@ while head := frames.read(4):
     if "ping" in message:
         send({"pong": []})
     if "do" in message:
-        send({"done": [[errand[0], [["durable", None, call[2], []] for call in errand[6]]] for errand in message["do"]]})
+        send({"done": [[invocation[0], [["durable", None, call[2], []] for call in invocation[6]]] for invocation in message["do"]]})
 '''
 
 PYTHON = '''

@@ -4,7 +4,8 @@
     previous_release.py BUILD RELEASE_FOLDER python|typescript [--released-sdk] [FILE...]
 
 A copy of the release's source tree gets the current SDK in place of its own. Its tests, examples, guides and test
-runner stay as they were released, except for WELCOME. Each FILE is a path below the SDK's tests/; the default is all of them.
+runner stay as they were released, except for WELCOME and RENAMED. Each FILE is a path below the SDK's tests/; the
+default is all of them.
 
 previous_release_exclusions.txt lists what cannot pass. An excluded case runs and must fail, so that it leaves the list
 when it passes again.
@@ -50,6 +51,8 @@ WELCOME = {
         'const { welcome } = message as any; if (welcome) welcome.features = [...(welcome.features ?? []), "history"];',
     ),
 }
+# A word in the SDKs' private names that has changed since the release. Metrics keep it.
+RENAMED = {"(?<!troupe_)errand": "invocation", "Errand": "Invocation"}
 # Test files that run alone, because other programs could delay a transaction past its time limit.
 SERIAL = {"transactions/transaction_node.test.ts"}
 # Test files that install the package without npm, and so without its compiler.
@@ -88,6 +91,14 @@ def update_mock(sdk: Path) -> None:
     mock.write_text(text)
 
 
+def update_private_names(sdk: Path) -> None:
+    for file in (sdk / "tests").rglob("*.py" if sdk.name == "python" else "*.ts"):
+        text = file.read_text()
+        for old, new in RENAMED.items():
+            text = re.sub(old, new, text)
+        file.write_text(text)
+
+
 def make_tree(release: Path, tree: Path, language: str, current_parts: list[str]) -> Path:
     """Copy the release with these parts of the current SDK, and return the SDK's folder in the copy."""
     shutil.copytree(release, tree, symlinks=True, ignore=lambda folder, _: ["build"] if Path(folder) == release else [])
@@ -103,6 +114,7 @@ def make_tree(release: Path, tree: Path, language: str, current_parts: list[str]
             shutil.copy(current / part, sdk / part)
     if current_parts:
         update_mock(sdk)
+        update_private_names(sdk)
     if language == "typescript":
         (tree / "tools/dev/npm-packages").write_text("#!/bin/sh\n")
         shutil.copy(release / "sdk/typescript/tsconfig.json", sdk / "tsconfig.released.json")

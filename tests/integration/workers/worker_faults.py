@@ -271,7 +271,7 @@ def sends_the_largest_frame():
 
 
 def breaks_the_protocol():
-    """The connection is closed, and the errands are asked again; if it happens each time, the call is to blame."""
+    """The connection is closed, and the invocations are asked again; if it happens each time, the call is to blame."""
     with Node() as node, Load(node) as load:
         for how, why in (("no JSON", "invalid protocol message: invalid JSON at byte 2: 'done': []}"), ("too large", "a frame has more than 16 MiB"),
                          ("too large done", "a frame has more than 32 MiB")):

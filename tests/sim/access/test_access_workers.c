@@ -26,10 +26,10 @@ static int set_up(void **state)
 }
 
 /* Returns the next invocation, whose first call must contain the text. */
-static struct invocation next_with(const char *part)
+static struct seen_invocation next_with(const char *part)
 {
     char text[TEXT_BYTES];
-    struct invocation i = next_invocation();
+    struct seen_invocation i = next_invocation();
     snprintf(text, sizeof text, "%s", part);
     requote(text);
     if (strstr(manual.call, text) == NULL)
@@ -54,7 +54,7 @@ static void the_node_checks_the_parent_that_the_worker_names(void **state)
 {
     struct testcluster_peer *p = begin(0, "pay", 0, 1000);
     finish(next_with("'access':true"), "['denied','f']");
-    struct invocation i = next_with("'access':['f',true]");
+    struct seen_invocation i = next_with("'access':['f',true]");
     assert_false(i.again);
     finish(i, PAID);
     expect(p, TROUPE_OK, "7");
@@ -68,7 +68,7 @@ static void the_node_checks_the_parent_that_the_worker_names(void **state)
 static void a_call_that_waits_for_roles_repeats_no_other_call(void **state)
 {
     struct testcluster_peer *blocker = begin(0, "tip", 0, 1000);
-    struct invocation i = next_invocation();
+    struct seen_invocation i = next_invocation();
     struct rpc_call calls[] = {till_call("a", "pay", 0), till_call("a", "tip", 0)};
     caller.name = "cid";
     struct testcluster_peer *of_cid = begin(0, "pay", 0, 1000);
@@ -131,7 +131,7 @@ static void a_wrong_answer_gives_no_roles(void **state)
 static void a_reload_applies_to_waiting_calls(void **state)
 {
     struct testcluster_peer *blocker = begin(0, "tip", 0, 1000);
-    struct invocation i = next_invocation();
+    struct seen_invocation i = next_invocation();
     struct testcluster_peer *paid = begin(0, "pay", 0, 1000), *tipped = begin(0, "tip", 0, 1000);
     start_worker(0, HELLO("", "'pay':'owner'"));
     finish(i, PAID);
@@ -149,7 +149,7 @@ static void a_reload_applies_to_waiting_calls(void **state)
 static void a_reload_ends_the_roles_of_earlier_code(void **state)
 {
     struct testcluster_peer *p = begin(0, "$view", 0, 1000);
-    struct invocation i = next_with("['roles'");
+    struct seen_invocation i = next_with("['roles'");
     start_worker(0, HELLO("", "'pay':'owner'"));
     finish(i, OWNER);
     finish(next_with("['roles'"), OWNER);
@@ -182,7 +182,7 @@ static void only_declared_methods_write_in_a_transaction(void **state)
 static void an_expired_call_does_not_wait_for_roles(void **state)
 {
     struct testcluster_peer *p = begin(0, "pay", 0, 100);
-    struct invocation i = next_invocation();
+    struct seen_invocation i = next_invocation();
     expect(p, TROUPE_UNKNOWN, "still running");
     finish(i, "['denied','f']");
     expect_no_invocation();
@@ -194,7 +194,7 @@ static void an_expired_call_does_not_wait_for_roles(void **state)
 static void a_call_that_ran_ahead_of_a_deletion_is_denied(void **state)
 {
     struct testcluster_peer *blocker = begin(0, "tip", 0, 1000);
-    struct invocation i = next_invocation();
+    struct seen_invocation i = next_invocation();
     struct testcluster_peer *deletes = begin(0, "pay", 0, 1000), *late = begin(0, "tip", 0, 1000);
     finish(i, PAID);
     expect(blocker, TROUPE_OK, "7");
@@ -237,7 +237,7 @@ static void a_call_waits_for_one_that_may_recreate_the_entity(void **state)
     expect(p, TROUPE_OK, "7");
     struct rpc_call calls[] = {till_call("a", "pay", 0), till_call("a", "tip", 0)};
     p = testcluster_begin(&t, 0, calls, 2, 1000);
-    struct invocation i = next_with("'pay'");
+    struct seen_invocation i = next_with("'pay'");
     assert_int_equal(i.calls_n, 1);
     finish(i, PAID);
     finish(next_with("'tip'"), PAID);

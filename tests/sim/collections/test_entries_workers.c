@@ -18,7 +18,7 @@ static void expect_read(const char *query, const char *part)
 {
     char wanted[TEXT_BYTES];
     struct testcluster_peer *p = begin(0, "get", 0, LONG_MS);
-    struct invocation i = next_invocation();
+    struct seen_invocation i = next_invocation();
     manual.answer[0] = '\0';
     say(0, i.worker, "{'read':[[1,%lld,%s]]}", i.number, query);
     testcluster_run(&t, 20);
@@ -108,7 +108,7 @@ static void many_large_answers_all_arrive(void **state)
     enum { READS_N = 80, VALUE_BYTES = 1000000 };
     static char frame[VALUE_BYTES + 100];
     struct testcluster_peer *p = begin(0, "pay", 0, LONG_MS);
-    struct invocation i = next_invocation();
+    struct seen_invocation i = next_invocation();
     snprintf(frame, sizeof frame, "{'done':[[%lld,[['durable',7,{},[['put','lines',1,'%*s']]]]]]}",
              i.number, VALUE_BYTES, "");
     testcluster_hear_worker(&t, 0, worker_frame_new(i.worker, WORKER_FRAME, requote(frame)),

@@ -1,6 +1,6 @@
 /* No deploy changes a call's key, and no caller gets the replies to another caller's asks. */
 #include "node/runtime/runtime_impl.h"
-#include "node/workers/entity/errand.h"
+#include "node/workers/entity/invocation.h"
 #include "proto/transaction.h"
 #include "tests/sim/access/folder.h"
 #include "tests/sim/workers/manual_worker.h"
@@ -78,7 +78,7 @@ static struct testcluster_peer *pay(const char *user, const char *kind)
 static long long ask_and_fail(const char *user, const char *kind, uint8_t asks_n, bool is_withheld)
 {
     struct testcluster_peer *p = pay(user, kind);
-    struct invocation i = next_invocation();
+    struct seen_invocation i = next_invocation();
     ask(i, "folder", "f", "sign");
     testcluster_run(&t, 100);
     assert_int_equal(strstr(manual.answer, "ALREADY_EXISTS") != NULL, is_withheld);
@@ -100,7 +100,7 @@ static long long fail_midway(const char *user, const char *kind, uint8_t asks_n)
 static void a_kind_of_an_earlier_release_keeps_its_keys(void **state)
 {
     uint64_t unbound =
-        errands__mix(t.client, 0, name_hash(troupe_bytes_of("till"), troupe_bytes_of("a")));
+        invocations__mix(t.client, 0, name_hash(troupe_bytes_of("till"), troupe_bytes_of("a")));
     assert_int_equal(fail_midway("ann", "till", 1), unbound);
     deploy(HELLO("", ""));
     assert_int_equal(fail_midway("ann", "till", 1), unbound);
@@ -159,9 +159,9 @@ static void an_ask_joins_no_running_ask_of_another_caller(void **state)
 {
     deploy(HELLO(POLICY, ""));
     struct testcluster_peer *p = pay("ann", "till");
-    struct invocation outer = next_invocation();
+    struct seen_invocation outer = next_invocation();
     ask(outer, "safe", "b", "pay");
-    struct invocation inner = next_invocation();
+    struct seen_invocation inner = next_invocation();
     testcluster_run(&t, 9500); /* the ask expires, but its method runs on */
     finish(outer, "['failed','a bug']");
     expect(p, TROUPE_UNKNOWN, "");
@@ -210,7 +210,7 @@ static void an_unprotected_coordinator_binds_keys_too(void **state)
         caller.name = n == 0 ? "ann" : "bob";
         struct testcluster_peer *p = testcluster_begin(&t, 0, &whole, 1, 9000);
         finish(next_invocation(), PAID);
-        struct invocation i = next_invocation();
+        struct seen_invocation i = next_invocation();
         keys[n] = i.random;
         finish(i, "['read',7,null,[]]");
         expect(p, TROUPE_OK, "");

@@ -34,7 +34,7 @@ static inline void pay(const char *result, enum troupe_status status, const char
 
 static inline void answer_visit(const char *type, const char *result)
 {
-    struct invocation i = next_invocation();
+    struct seen_invocation i = next_invocation();
     assert_int_equal(i.calls_n, 1);
     assert_non_null(strstr(manual.call, type));
     finish(i, result);

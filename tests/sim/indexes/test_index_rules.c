@@ -53,7 +53,7 @@ static void a_new_rule_waits_for_an_earlier_refresh(void **state)
     partial.payload = troupe_bytes_of("{\"partial\":true}");
     store_mail_for_users();
     reload(GUARDED("", "@user"));
-    struct invocation visit = next_invocation();
+    struct seen_invocation visit = next_invocation();
     reload(GUARDED("", "@anybody"));
     struct testcluster_peer *waiting = testcluster_begin(&t, 0, &query, 1, LONG_MS);
     testcluster_run(&t, 1000);
@@ -347,7 +347,7 @@ static void a_new_rule_checks_the_rows_again_on_a_new_primary(void **state)
 {
     till_to_lock = widen_rule_beside_locked_row(GUARDED("mail", "@user"));
     testcluster_lock(&t, NULL);
-    struct invocation visit = next_invocation();
+    struct seen_invocation visit = next_invocation();
     store_memory_keep(t.store);
     t.on_store = fail_over_before_registration;
     finish(visit, "['read',null,null,[]," ROWS("y") "]");
@@ -368,7 +368,7 @@ static void a_failover_that_loses_a_new_rule_hides_stale_rows_again(void **state
     struct poller p = {.all = &l, .n = 1};
     store_mail_for_users();
     reload(GUARDED("", "@user"));
-    struct invocation visit = next_invocation();
+    struct seen_invocation visit = next_invocation();
     store_memory_keep(t.store);
     finish(visit, "['read',null,null,[]," ROWS("y") "]");
     reload(GUARDED("", "@anybody"));
@@ -387,7 +387,7 @@ static void a_new_rule_hides_stale_rows_from_a_live_query(void **state)
     reload(GUARDED("mail", "@anybody"));
     pay("['durable',7,{'n':1},[],[[['x'],[1],{'mail':1}]]]", TROUPE_OK, "7");
     reload(GUARDED("", "@anybody"));
-    struct invocation visit = next_invocation();
+    struct seen_invocation visit = next_invocation();
     follow(&p, 1000);
     assert_string_equal(l.last.text, "a stale ");
     reload(GUARDED("", "@user @anybody"));

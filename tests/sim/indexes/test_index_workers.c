@@ -32,7 +32,7 @@ static void a_backfill_asks_for_the_rows(void **state)
 static void a_result_of_earlier_code_leaves_a_placeholder(void **state)
 {
     struct testcluster_peer *p = begin(0, "pay", 0, LONG_MS);
-    struct invocation slow = next_invocation();
+    struct seen_invocation slow = next_invocation();
     reload(HELLO(""));
     assert_shops("");
     finish(slow, PAID);
@@ -134,7 +134,7 @@ static void rows_from_a_worker_of_the_earlier_release_are_computed_again(void **
 {
     reload(HELLO(""));
     struct testcluster_peer *p = begin(0, "pay", 0, LONG_MS);
-    struct invocation slow = next_invocation();
+    struct seen_invocation slow = next_invocation();
     reload(RELEASE("c", ""));
     finish(slow, "['durable',7,{'n':1},[]," ROWS("x") "]");
     expect(p, TROUPE_OK, "7");

@@ -26,7 +26,7 @@ static void expect_rows(const char *kind, const char *part)
         fail_msg("%s lacks %s", rows, part);
 }
 
-static void keys_wait_for_a_running_errand(void **state)
+static void keys_wait_for_a_running_invocation(void **state)
 {
     (void)state;
     store_memory_map_taking(t.store, "jar", true);
@@ -126,7 +126,7 @@ static void only_unchanged_entries_get_keys(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        TEST(keys_wait_for_a_running_errand),
+        TEST(keys_wait_for_a_running_invocation),
         cmocka_unit_test(a_c_entity_gets_its_keys),
         cmocka_unit_test(only_unchanged_entries_get_keys),
     };

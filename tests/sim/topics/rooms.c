@@ -107,15 +107,17 @@ static json_t *run_call(json_t *call)
 static void on_worker(struct testcluster *t, uint32_t n, struct worker_frame *frame)
 {
     json_t *message = json_loadb((const char *)frame->bytes, frame->len, 0, NULL);
-    const json_t *errands = json_object_get(message, "do");
+    const json_t *invocations = json_object_get(message, "do");
     if (json_object_get(message, "ping") != NULL)
         say(t, n, "pong", json_array(), 0);
-    for (size_t i = 0; i < json_array_size(errands); i++) {
-        const json_t *errand = json_array_get(errands, i), *calls = json_array_get(errand, 6);
+    for (size_t i = 0; i < json_array_size(invocations); i++) {
+        const json_t *invocation = json_array_get(invocations, i),
+                     *calls = json_array_get(invocation, 6);
         json_t *results = json_array();
         for (size_t k = 0; k < json_array_size(calls); k++)
             json_array_append_new(results, run_call(json_array_get(calls, k)));
-        say(t, n, "done", json_pack("[[Oo]]", json_array_get(errand, 0), results), rooms.worker_ms);
+        say(t, n, "done", json_pack("[[Oo]]", json_array_get(invocation, 0), results),
+            rooms.worker_ms);
     }
     json_decref(message);
     free(frame);
@@ -144,8 +146,8 @@ void rooms_open(struct testcluster *t, bool in_worker)
     char *text = json_dumps(declared, JSON_COMPACT);
     rooms = (struct rooms){0};
     arena_init(&arena, 0, 0);
-    INVARIANT(worker_hello_read(&arena, troupe_bytes_of(text), &errand_callbacks, &hello, why) ==
-              0);
+    INVARIANT(
+        worker_hello_read(&arena, troupe_bytes_of(text), &invocation_callbacks, &hello, why) == 0);
     free(text);
     json_decref(declared);
     kinds[0] = in_worker ? &hello.kinds[0].kind : &room_kind;

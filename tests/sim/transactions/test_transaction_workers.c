@@ -16,7 +16,7 @@ static struct testcluster_peer *begin_payment(void)
 }
 
 /* Works like finish, but lets hardly any time pass. */
-static void answer(struct invocation i, const char *results)
+static void answer(struct seen_invocation i, const char *results)
 {
     say(i.node, i.worker, "{'done':[[%lld,[%s]]]}", i.number, results);
 }
@@ -55,7 +55,7 @@ static void a_participant_cannot_ask_for_a_change(void **state)
 {
     struct testcluster_peer *p = begin_payment();
     answer(next_invocation(), PAYS(2, ALSO("b")));
-    struct invocation participant = next_invocation();
+    struct seen_invocation participant = next_invocation();
     ask(participant, "till", "c", "pay");
     testcluster_run(&t, 10);
     assert_non_null(strstr(manual.answer, "FAILED_PRECONDITION"));
@@ -70,15 +70,15 @@ static void a_call_behind_a_transaction_that_steps_aside_runs_once(void **state)
                                till_call("a", "pay", sequence + 2), till_call("a", "get", 0)};
     t.load_ns = 100 * TESTCLUSTER_MS;
     struct testcluster_peer *p = testcluster_begin(&t, 0, calls, 3, LONG_MS);
-    struct invocation first = next_invocation();
+    struct seen_invocation first = next_invocation();
     answer(first, PAYS(2, ALSO("far")));
     assert_false(testcluster_until(&t, has_invocation, 0, 90));
 
-    struct invocation again = next_invocation();
+    struct seen_invocation again = next_invocation();
     assert_true(again.again && again.random == first.random);
     answer(again, PAYS(2, ALSO("far")));
     answer(next_invocation(), PAYS(1));
-    struct invocation second = next_invocation();
+    struct seen_invocation second = next_invocation();
     assert_true(!second.again && second.random != first.random);
     answer(second, PAYS(3));
     answer(next_invocation(), "['read',33,null,[]]");
@@ -92,11 +92,11 @@ static void a_restart_marks_the_call_but_not_the_invocation(void **state)
 {
     t.load_ns = 100 * TESTCLUSTER_MS;
     begin_payment();
-    struct invocation first = next_invocation();
+    struct seen_invocation first = next_invocation();
     begin(0, "get", 0, LONG_MS);
     answer(first, PAYS(2, ALSO("far")));
     answer(next_invocation(), "['read',1,null,[]]");
-    struct invocation again = next_invocation();
+    struct seen_invocation again = next_invocation();
     assert_true(again.again && again.random == first.random);
     assert_false(again.is_repeated);
 }
@@ -111,7 +111,7 @@ static void a_busy_entity_gathers_the_loads_of_its_transactions(void **state)
     for (int i = 0; i < PAYMENTS; i++)
         begin_payment();
     for (int i = 0; i < PAYMENTS; i++) {
-        struct invocation first = next_invocation();
+        struct seen_invocation first = next_invocation();
         assert_false(first.again);
         testcluster_run(&t, 1);
         snprintf(result, sizeof result, PAYS(2, ALSO("far%d")), i);
@@ -136,7 +136,7 @@ static void gathered_loads_begin_while_the_worker_is_busy(void **state)
     for (int i = 0; i < 3; i++)
         begin_payment();
     answer(next_invocation(), PAYS(2, ALSO("far")));
-    struct invocation second = next_invocation();
+    struct seen_invocation second = next_invocation();
     testcluster_run(&t, 1);
     answer(second, PAYS(2, ALSO("away")));
     testcluster_run(&t, 1);
@@ -152,13 +152,13 @@ static void a_participant_that_is_busy_after_its_load_runs_once(void **state)
     t.load_ns = 100 * TESTCLUSTER_MS;
     testcluster_begin(&t, 0, &call, 1, LONG_MS);
     struct testcluster_peer *p = begin_payment();
-    struct invocation first = next_invocation();
+    struct seen_invocation first = next_invocation();
     begin(0, "get", 0, LONG_MS);
     answer(first, PAYS(2, ALSO("far")));
     answer(next_invocation(), "['read',1,null,[]]");
 
     testcluster_run(&t, 90);
-    struct invocation busy = next_invocation(), again = busy;
+    struct seen_invocation busy = next_invocation(), again = busy;
     again.number++; /* the next one of the same frame */
     answer(again, PAYS(2, ALSO("far")));
     testcluster_run(&t, 10);
@@ -182,13 +182,13 @@ static void cast_from_b(const char *method)
 static void a_later_cast_does_not_go_to_the_worker_with_another_call(void **state)
 {
     cast_from_b("pay");
-    struct invocation cast = next_invocation();
+    struct seen_invocation cast = next_invocation();
     begin(0, "get", 0, LONG_MS);
     cast_from_b("tip");
     testcluster_run(&t, 20);
     t.load_ns = 100 * TESTCLUSTER_MS;
     answer(cast, PAYS(2, ALSO("far")));
-    struct invocation read = next_invocation();
+    struct seen_invocation read = next_invocation();
     assert_int_equal(read.calls_n, 1);
     answer(read, "['read',1,null,[]]");
     assert_int_equal(next_invocation().random, cast.random);
@@ -200,15 +200,15 @@ static void a_postponed_call_stays_ahead_of_one_at_the_worker(void **state)
                                till_call("a", "pay", sequence + 2)};
     t.on_store = outdate_commit;
     struct testcluster_peer *p = testcluster_begin(&t, 0, calls, 2, LONG_MS);
-    struct invocation first = next_invocation();
+    struct seen_invocation first = next_invocation();
     answer(first, PAYS(2, ALSO("b")));
     answer(next_invocation(), PAYS(2));
-    struct invocation second = next_invocation();
+    struct seen_invocation second = next_invocation();
     assert_int_not_equal(second.random, first.random);
     testcluster_run(&t, 500);
     answer(second, PAYS(3));
 
-    struct invocation again = next_invocation();
+    struct seen_invocation again = next_invocation();
     assert_int_equal(again.random, first.random);
     answer(again, PAYS(2, ALSO("b")));
     answer(next_invocation(), PAYS(2));
@@ -227,10 +227,10 @@ static void events_do_not_keep_a_cast_aside(void **state)
     testcluster_begin(&t, 0, &call, 1, LONG_MS);
     answer(next_invocation(), PAYS(2, "['cast','till','a','pay',null],"
                                       "['publish','news',1],['publish','news',2]"));
-    struct invocation cast = next_invocation();
+    struct seen_invocation cast = next_invocation();
     t.load_ns = 100 * TESTCLUSTER_MS;
     answer(cast, PAYS(2, ALSO("far")));
-    struct invocation event = next_invocation();
+    struct seen_invocation event = next_invocation();
     assert_non_null(strstr(manual.call, "event"));
     testcluster_run(&t, 200);
     answer(event, PAYS(2));
@@ -243,7 +243,7 @@ static void a_tasks_report_does_not_wait_behind_a_cast(void **state)
     cause("['task','job','',null,'pay']");
     testcluster_run(&t, 100);
     cast_from_b("pay");
-    struct invocation cast = next_invocation();
+    struct seen_invocation cast = next_invocation();
     begin(0, "get", 0, LONG_MS);
     t.load_ns = 800 * TESTCLUSTER_MS;
     answer(cast, PAYS(2, ALSO("far")));
@@ -255,7 +255,7 @@ static void a_tasks_report_does_not_wait_behind_a_cast(void **state)
 /* Lets the payment ask till/c, and then add till/b. */
 static void ask_then_add(const char *method, const char *result)
 {
-    struct invocation first = next_invocation();
+    struct seen_invocation first = next_invocation();
     ask(first, "till", "c", method);
     finish(next_invocation(), result);
     answer(first, PAYS(2, ALSO("b")));
@@ -285,17 +285,17 @@ static void assert_ask_passes(const char *id)
     char also[64];
     struct rpc_call call = till_call(id, "pay", ++sequence);
     struct testcluster_peer *asker = testcluster_begin(&t, 0, &call, 1, LONG_MS);
-    struct invocation asking = next_invocation();
+    struct seen_invocation asking = next_invocation();
     struct testcluster_peer *p = begin_payment();
     snprintf(also, sizeof also, PAYS(2, ALSO("%s")), id);
     finish(next_invocation(), also);
 
     uint64_t began_ns = t.now.mono_ns;
     ask(asking, "till", "a", "get");
-    struct invocation read = next_invocation();
+    struct seen_invocation read = next_invocation();
     assert_in_range(t.now.mono_ns - began_ns, 0, 10 * TESTCLUSTER_MS);
     answer(read, "['read',11,null,[]]");
-    struct invocation again = next_invocation();
+    struct seen_invocation again = next_invocation();
     assert_true(again.again);
     finish(again, PAYS(2));
     assert_non_null(strstr(manual.answer, "11"));
@@ -320,10 +320,10 @@ static void transactions_that_ask_each_others_entities_do_not_deadlock(void **st
     struct rpc_call call = till_call("c", "pay", ++sequence);
     begin_payment();
     answer(next_invocation(), PAYS(2, ALSO("b")));
-    struct invocation of_b = next_invocation();
+    struct seen_invocation of_b = next_invocation();
     testcluster_begin(&t, 0, &call, 1, LONG_MS);
     answer(next_invocation(), PAYS(1, ALSO("d")));
-    struct invocation of_d = next_invocation();
+    struct seen_invocation of_d = next_invocation();
 
     uint64_t began_ns = t.now.mono_ns;
     ask(of_b, "till", "c", "get");
@@ -347,7 +347,7 @@ static void a_restart_keeps_the_keys_of_calls_without_request_ids(void **state)
         t.fault.n = 1;
         t.fault.fate = (struct testcluster_fate){.lost = true, .error = TROUPE_EOUTCOME};
         struct testcluster_peer *p = testcluster_begin(&t, 0, &wholes[i], 1, LONG_MS);
-        struct invocation runs[4];
+        struct seen_invocation runs[4];
         for (size_t k = 0; k < 4; k++) {
             runs[k] = next_invocation();
             answer(runs[k], results[i][k % 2]);
@@ -364,13 +364,13 @@ static void a_restart_keeps_the_keys_of_calls_without_request_ids(void **state)
 /* Drains the node of the next invocation, and checks that the other node repeats it. */
 static void assert_key_moves(void)
 {
-    struct invocation first = next_invocation();
+    struct seen_invocation first = next_invocation();
     uint32_t owner = first.node;
     struct rpc_call drain = {.kind = troupe_bytes_of("$node"),
                              .id = troupe_bytes_of("self"),
                              .method = troupe_bytes_of("drain")};
     testcluster_begin(&t, owner, &drain, 1, LONG_MS);
-    struct invocation second = next_invocation();
+    struct seen_invocation second = next_invocation();
     assert_int_equal(second.node, 1 - owner);
     assert_int_equal(second.random, first.random);
     assert_true(second.again);
@@ -440,12 +440,12 @@ static void a_reminder_whose_participant_is_slow_backs_off(void **state)
     snprintf(effect, sizeof effect, "['also','till','%s','pay',null]", till_on(1 - owner_of("a")));
     cause("['remind','pay',0,0,'once',null]");
     for (uint64_t pause_ms = 500; pause_ms <= 4000; pause_ms *= 2) {
-        struct invocation reminder = next_invocation();
+        struct seen_invocation reminder = next_invocation();
         assert_true(t.now.mono_ns - last_ns >= (pause_ms + 900) * TESTCLUSTER_MS);
         last_ns = t.now.mono_ns;
         say(reminder.node, reminder.worker, "{'done':[[%lld,[['durable',2,null,[%s]]]]]}",
             reminder.number, effect);
-        struct invocation slow = next_invocation();
+        struct seen_invocation slow = next_invocation();
         testcluster_run(&t, 1100);
         finish(slow, PAYS(2));
     }
@@ -458,7 +458,7 @@ static void a_reminder_waits_longer_for_an_ask_after_each_restart(void **state)
     answer(next_invocation(), adds);
     ask(next_invocation(), "till", "c", "get");
     next_invocation(); /* the read, which stays unanswered */
-    struct invocation reminder = next_invocation();
+    struct seen_invocation reminder = next_invocation();
     for (uint64_t least_ms = 100; least_ms <= 400; least_ms *= 2) {
         uint64_t began_ns = t.now.mono_ns;
         answer(reminder, adds);
@@ -487,7 +487,7 @@ static void the_late_result_of_a_participant_is_dropped(void **state)
 {
     struct testcluster_peer *p = begin_payment();
     answer(next_invocation(), PAYS(2, ALSO("b")));
-    struct invocation participant = next_invocation();
+    struct seen_invocation participant = next_invocation();
     expect(p, TROUPE_ABORTED, "not finished: till/b did not agree");
     finish(participant, PAYS(2));
     expect_paid("a", 1);
@@ -499,7 +499,7 @@ static void a_transaction_outlives_its_caller(void **state)
 {
     struct testcluster_peer *p = begin(0, "pay", ++sequence, 100);
     answer(next_invocation(), PAYS(2, ALSO("b")));
-    struct invocation participant = next_invocation();
+    struct seen_invocation participant = next_invocation();
     expect(p, TROUPE_UNAVAILABLE, "may still commit");
     finish(participant, PAYS(2));
     expect(begin(0, "pay", sequence, LONG_MS), TROUPE_OK, "2");
@@ -509,10 +509,10 @@ static void a_transaction_outlives_its_caller(void **state)
 static void a_result_with_also_outlives_its_caller(void **state)
 {
     struct testcluster_peer *p = begin(0, "pay", ++sequence, 100);
-    struct invocation first = next_invocation();
+    struct seen_invocation first = next_invocation();
     expect(p, TROUPE_UNKNOWN, "");
     answer(first, PAYS(2, ALSO("b")));
-    struct invocation participant = next_invocation();
+    struct seen_invocation participant = next_invocation();
     p = begin(0, "pay", sequence, LONG_MS);
     finish(participant, PAYS(2));
     expect(p, TROUPE_OK, "2");
@@ -523,7 +523,7 @@ static void a_result_with_also_outlives_its_caller(void **state)
 static void a_result_without_a_caller_does_not_step_aside(void **state)
 {
     struct testcluster_peer *p = begin(0, "pay", ++sequence, 100);
-    struct invocation first = next_invocation();
+    struct seen_invocation first = next_invocation();
     expect(p, TROUPE_UNKNOWN, "");
     begin(0, "get", 0, LONG_MS);
     testcluster_run(&t, 10);
@@ -536,17 +536,18 @@ static void a_result_without_a_caller_does_not_step_aside(void **state)
 
 /* Begins two payments. Returns the invocation of the second, which runs on top of the first one's
  * batch, once the commit of that batch is in flight. */
-static struct invocation begin_on_batch(struct testcluster_peer *p[2], struct testcluster_fate fate)
+static struct seen_invocation begin_on_batch(struct testcluster_peer *p[2],
+                                             struct testcluster_fate fate)
 {
     t.fault.op = STORE_TRANSACT;
     t.fault.n = 1;
     t.fault.fate = fate;
     p[0] = begin_payment();
     answer(next_invocation(), PAYS(2, ALSO("b")));
-    struct invocation participant = next_invocation();
+    struct seen_invocation participant = next_invocation();
     p[1] = begin_payment();
     answer(participant, PAYS(2));
-    struct invocation second = next_invocation();
+    struct seen_invocation second = next_invocation();
     testcluster_run(&t, 10);
     assert_true(t.fault.n == 0 && testcluster_answered(p[0]) == NULL);
     return second;
@@ -578,7 +579,7 @@ static uint32_t commits_of_payments(uint32_t n)
     for (uint32_t i = 0; i < n; i++)
         last = begin_payment();
     for (uint32_t i = 0; i < n; i++) {
-        struct invocation first = next_invocation();
+        struct seen_invocation first = next_invocation();
         testcluster_run(&t, 1);
         answer(first, PAYS(2, ALSO("b")));
         answer(next_invocation(), PAYS(2));
@@ -628,7 +629,7 @@ static void a_rollback_drops_the_results_on_top_of_the_batch(void **state)
         .lost = true, .error = TROUPE_EOUTCOME, .back_ns = 100 * TESTCLUSTER_MS};
     for (int is_late = 0; is_late < 2; is_late++) {
         struct testcluster_peer *p[2];
-        struct invocation second = begin_on_batch(p, lost);
+        struct seen_invocation second = begin_on_batch(p, lost);
         if (!is_late)
             finish(second, PAYS(3));
         testcluster_run(&t, 200);
@@ -656,7 +657,7 @@ static void a_retry_waits_for_a_clients_transaction(void **state)
 {
     sequence++;
     struct testcluster_peer *p = begin_transaction(LONG_MS);
-    struct invocation first = next_invocation();
+    struct seen_invocation first = next_invocation();
     struct testcluster_peer *retry = begin_transaction(LONG_MS);
     finish(first, PAYS(2));
     expect(p, TROUPE_OK, "2");
@@ -668,7 +669,7 @@ static void a_clients_transaction_ends_with_its_caller(void **state)
 {
     sequence++;
     struct testcluster_peer *p = begin_transaction(100);
-    struct invocation first = next_invocation();
+    struct seen_invocation first = next_invocation();
     expect(p, TROUPE_UNAVAILABLE, "");
     finish(first, PAYS(2));
     expect_paid("a", 1);
@@ -677,7 +678,7 @@ static void a_clients_transaction_ends_with_its_caller(void **state)
     expect(p, TROUPE_OK, "3");
 }
 
-/* Ann's own call and a cast that she has caused wait in one mailbox, and share an errand. */
+/* Ann's own call and a cast that she has caused wait in one mailbox, and share an invocation. */
 static void a_listed_call_is_not_on_behalf_like_its_neighbor(void **state)
 {
     static const struct troupe_caller ann = {"ann", TROUPE_PROOF_JWT, "{}", "", false};
@@ -686,14 +687,14 @@ static void a_listed_call_is_not_on_behalf_like_its_neighbor(void **state)
     assert_int_equal(rpc_transaction_pack(&manual.arena, listed, 2, &whole), 0);
     assert_int_equal(rpc_transaction_pack(&manual.arena, &get, 1, &busy), 0);
     testcluster_begin(&t, 0, &busy, 1, LONG_MS); /* so that no call overtakes the cast */
-    struct invocation blocker = next_invocation();
+    struct seen_invocation blocker = next_invocation();
     t.caller = &ann;
     cause("['cast','till','b','tip',null]");
     testcluster_begin(&t, 0, &whole, 1, LONG_MS);
     t.caller = NULL;
     finish(next_invocation(), PAYS(1));
     finish(blocker, "['read',0,null,[]]");
-    struct invocation shared = next_invocation();
+    struct seen_invocation shared = next_invocation();
     assert_int_equal(shared.calls_n, 2);
     assert_int_equal(shared.on_behalf, 1);
 }

@@ -26,7 +26,7 @@
 
 enum { TEXT_BYTES = 4096, LONG_MS = 50000 };
 
-struct invocation {
+struct seen_invocation {
     uint32_t node;
     uint64_t worker;
     long long number, random; /* `random` is that of the first call */
@@ -45,7 +45,7 @@ static struct {
     const struct worker_hello *programs[1];
     const struct troupe_kind *kinds[2];
     uint64_t workers_n;
-    struct invocation last;
+    struct seen_invocation last;
     uint32_t invocations_n, taken_n, cancels_n;
     long long attempt;       /* the number of the last attempt of a task */
     char answer[TEXT_BYTES]; /* the last `answer` frame */
@@ -75,20 +75,20 @@ static inline void on_worker(struct testcluster *tc, uint32_t n, struct worker_f
 {
     (void)tc;
     json_t *frame = f->what == WORKER_FRAME ? json_loadb((char *)f->bytes, f->len, 0, NULL) : NULL;
-    json_t *errand = json_array_get(json_object_get(frame, "do"), 0);
-    json_t *calls = json_array_get(errand, 6), *first = json_array_get(calls, 0);
-    if (errand != NULL) {
+    json_t *invocation = json_array_get(json_object_get(frame, "do"), 0);
+    json_t *calls = json_array_get(invocation, 6), *first = json_array_get(calls, 0);
+    if (invocation != NULL) {
         manual.invocations_n++;
         memset(manual.call, 0, sizeof manual.call);
         json_dumpb(first, manual.call, sizeof manual.call - 1, JSON_COMPACT);
-        manual.last = (struct invocation){
+        manual.last = (struct seen_invocation){
             .node = n,
             .worker = f->worker,
-            .number = json_integer_value(json_array_get(errand, 0)),
+            .number = json_integer_value(json_array_get(invocation, 0)),
             .random = json_integer_value(json_array_get(first, 4)),
             .calls_n = json_array_size(calls),
-            .is_repeated = json_is_true(json_array_get(errand, 5)),
-            .again = json_is_true(json_array_get(errand, 5)) ||
+            .is_repeated = json_is_true(json_array_get(invocation, 5)),
+            .again = json_is_true(json_array_get(invocation, 5)) ||
                      json_is_true(json_object_get(json_array_get(first, 5), "again")),
         };
         for (size_t i = 0; i < manual.last.calls_n; i++) {
@@ -144,7 +144,8 @@ static inline void open_cluster(const struct troupe_kind *other)
     memset(&manual, 0, sizeof manual);
     arena_init(&manual.arena, 0, 0);
     assert_int_equal(
-        worker_hello_read(&manual.arena, requote(hello), &errand_callbacks, &manual.hello, why), 0);
+        worker_hello_read(&manual.arena, requote(hello), &invocation_callbacks, &manual.hello, why),
+        0);
     manual.programs[0] = &manual.hello;
     manual.kinds[0] = &manual.hello.kinds[0].kind;
     manual.kinds[1] = other;
@@ -173,7 +174,7 @@ static inline bool has_invocation(struct testcluster *tc, uint32_t n)
     return manual.invocations_n > manual.taken_n;
 }
 
-static inline struct invocation next_invocation(void)
+static inline struct seen_invocation next_invocation(void)
 {
     assert_true(testcluster_until(&t, has_invocation, 0, LONG_MS));
     assert_int_equal(manual.invocations_n, ++manual.taken_n);
@@ -185,14 +186,15 @@ static inline void expect_no_invocation(void)
     assert_false(testcluster_until(&t, has_invocation, 0, 1000));
 }
 
-static inline void finish(struct invocation i, const char *results)
+static inline void finish(struct seen_invocation i, const char *results)
 {
     say(i.node, i.worker, "{'done':[[%lld,[%s]]]}", i.number, results);
     testcluster_run(&t, 20);
 }
 
 /* Makes the invocation's first call ask another entity. */
-static inline void ask(struct invocation i, const char *kind, const char *id, const char *method)
+static inline void ask(struct seen_invocation i, const char *kind, const char *id,
+                       const char *method)
 {
     say(i.node, i.worker, "{'call':[[1,%lld,'%lld.1','%s','%s','%s',null,9000,0]]}", i.number,
         i.random, kind, id, method);
@@ -248,7 +250,7 @@ static inline uint32_t owner_of(const char *id)
 {
     struct rpc_call call = till_call(id, "get", 0);
     struct testcluster_peer *p = testcluster_begin(&t, 0, &call, 1, LONG_MS);
-    struct invocation i = next_invocation();
+    struct seen_invocation i = next_invocation();
     finish(i, "['read',0,null,[]]");
     expect(p, TROUPE_OK, "0");
     return i.node;

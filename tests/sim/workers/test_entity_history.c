@@ -218,7 +218,7 @@ static void calls_are_not_batched_and_keep_their_order(void **state)
     struct rpc_call calls[] = {till_call("a", "tip", 0), till_call("a", "tip", 0)};
     pay(SET(1));
     struct testcluster_peer *p = testcluster_begin(&t, 0, calls, 2, LONG_MS);
-    struct invocation i = next_invocation();
+    struct seen_invocation i = next_invocation();
     assert_int_equal(i.joins, 0);
     finish(i, THROW "," SET(2));
     expect(p, TROUPE_OK, "7");

@@ -41,12 +41,12 @@ static struct testcluster_peer *begin_import(const char *value)
 static void an_import_does_not_get_the_verdict_on_other_entries(void **state)
 {
     struct testcluster_peer *good = begin_import("12");
-    struct invocation first = next_invocation();
+    struct seen_invocation first = next_invocation();
     struct testcluster_peer *bad = begin_import("\"free\"");
     expect_no_invocation();
     finish(first, "['volatile',null,{},[]]");
     expect(good, TROUPE_OK, "");
-    struct invocation second = next_invocation();
+    struct seen_invocation second = next_invocation();
     assert_non_null(strstr(manual.call, "free"));
     finish(second, "['refused','INVALID_ARGUMENT','not a number']");
     expect(bad, TROUPE_INVALID_ARGUMENT, "not a number");

@@ -83,7 +83,7 @@ static void sends_casts_and_asks_are_accepted(void **state)
         cause("['cast','till','%s','refund',null]", id);
         finish(next_invocation(), PAID);
         struct testcluster_peer *p = begin(0, "pay", 0, LONG_MS);
-        struct invocation i = next_invocation();
+        struct seen_invocation i = next_invocation();
         ask(i, "till", id, "refund");
         finish(next_invocation(), PAID);
         expect_answer();
@@ -123,7 +123,7 @@ static void a_reload_protects_the_method_from_waiting_calls(void **state)
 {
     (void)state;
     struct testcluster_peer *running = begin(owner, "tip", 0, LONG_MS);
-    struct invocation i = next_invocation();
+    struct seen_invocation i = next_invocation();
     struct testcluster_peer *waiting = begin(owner, "tip", 0, LONG_MS);
     start_worker(owner, TILL_HELLO("{'name':'tip','internal':true},"));
     finish(i, PAID);

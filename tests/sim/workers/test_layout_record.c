@@ -18,7 +18,7 @@ static int set_up(void **state)
 static uint64_t pay(uint64_t sequence)
 {
     struct testcluster_peer *p = begin(0, "pay", sequence, LONG_MS);
-    struct invocation i = next_invocation();
+    struct seen_invocation i = next_invocation();
     finish(i, PAID);
     expect(p, TROUPE_OK, "7");
     return i.worker;

@@ -30,7 +30,7 @@ static void a_read_leaves_a_purged_entity_alone(void **state)
     expect(begin(0, "$get", 0, LONG_MS), TROUPE_NOT_FOUND, "does not exist");
 
     cause("['view',2]");
-    struct invocation i = next_invocation();
+    struct seen_invocation i = next_invocation();
     assert_non_null(strstr(manual.call, "reminder"));
     finish(i, PAID);
     next_invocation();

@@ -71,7 +71,7 @@ static void a_farewell_task_leaves_the_entity_deleted(void **state)
     finish(next_invocation(), "['delete',7,null,[['task','mail','',null,null]]]");
     expect(p, TROUPE_OK, "7");
     restart();
-    struct invocation start = next_invocation();
+    struct seen_invocation start = next_invocation();
     start_worker(0, "{'protocol':1,'tasks':[{'name':'mail'}]}");
     finish(start, "['volatile',null,{'n':1},[" SCHEDULES ",['timer','t',500,null]]]");
     testcluster_run(&t, 2000);

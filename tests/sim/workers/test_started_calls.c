@@ -15,24 +15,24 @@ static int set_up(void **state)
 }
 
 /* Lets call 1 expire at its worker. */
-static struct invocation outlive_caller(uint32_t n)
+static struct seen_invocation outlive_caller(uint32_t n)
 {
     struct testcluster_peer *p = begin(n, "pay", 1, 500);
-    struct invocation i = next_invocation();
+    struct seen_invocation i = next_invocation();
     assert_non_null(strstr(expect(p, TROUPE_UNKNOWN, "still running"), RETRYABLE));
     return i;
 }
 
-static void kill_worker(struct invocation i)
+static void kill_worker(struct seen_invocation i)
 {
     testcluster_hear_worker(
         &t, i.node, worker_frame_new(i.worker, WORKER_GONE, troupe_bytes(NULL, 0)), t.now.mono_ns);
     testcluster_run(&t, 10);
 }
 
-static struct invocation expect_run(bool again)
+static struct seen_invocation expect_run(bool again)
 {
-    struct invocation i = next_invocation();
+    struct seen_invocation i = next_invocation();
     assert_int_equal(i.again, again);
     return i;
 }
@@ -51,7 +51,7 @@ static void a_forwarded_call_finishes_and_its_retry_gets_the_reply(void **state)
     (void)state;
     start_node(1);
     uint32_t other = 1 - owner_of("a");
-    struct invocation i = outlive_caller(other);
+    struct seen_invocation i = outlive_caller(other);
     expect(begin(other, "pay", 1, 500), TROUPE_UNKNOWN, "still running");
     expect(begin(other, "pay", 2, 500), TROUPE_DEADLINE_EXCEEDED, "not executed");
     ask(i, "till", "b", "pay");
@@ -67,7 +67,7 @@ static void a_forwarded_call_finishes_and_its_retry_gets_the_reply(void **state)
 static void a_waiting_retry_gets_a_result_that_is_not_stored(void **state)
 {
     (void)state;
-    struct invocation i = outlive_caller(0);
+    struct seen_invocation i = outlive_caller(0);
     struct testcluster_peer *retry = begin(0, "pay", 1, LONG_MS);
     finish(i, "['failed','boom']");
     expect(retry, TROUPE_INTERNAL, "boom");
@@ -90,7 +90,7 @@ static void two_attempts_do_not_share_an_invocation(void **state)
     struct rpc_call calls[] = {till_call("a", "pay", 1), till_call("a", "pay", 1)};
     calls[1].again = true;
     struct testcluster_peer *p = testcluster_begin(&t, 0, calls, 2, LONG_MS);
-    struct invocation i = next_invocation();
+    struct seen_invocation i = next_invocation();
     assert_int_equal(i.calls_n, 1);
     finish(i, PAID);
     expect(p, TROUPE_OK, "7");
@@ -136,7 +136,7 @@ static void a_slow_send_from_another_node_runs_once(void **state)
     (void)state;
     start_node(1);
     cause("['send','till','%s','pay',null,0]", till_on(1 - owner_of("a")));
-    struct invocation i = next_invocation();
+    struct seen_invocation i = next_invocation();
     testcluster_run(&t, 12000);
     finish(i, PAID);
     testcluster_run(&t, 12000);
@@ -160,7 +160,7 @@ static void a_failure_names_the_asks(void **state)
     };
     for (size_t c = 0; c < sizeof cases / sizeof cases[0]; c++) {
         struct testcluster_peer *p = begin(0, "tip", 0, LONG_MS);
-        struct invocation i = next_invocation();
+        struct seen_invocation i = next_invocation();
         ask(i, "till", "b", "pay");
         finish(next_invocation(), PAID);
         if (cases[c].result != NULL)
@@ -175,7 +175,7 @@ static void a_failure_does_not_name_the_asks_of_other_calls(void **state)
     (void)state;
     struct rpc_call calls[] = {till_call("a", "pay", 1), till_call("a", "pay", 2)};
     struct testcluster_peer *p = testcluster_begin(&t, 0, calls, 2, LONG_MS);
-    struct invocation i = next_invocation();
+    struct seen_invocation i = next_invocation();
     ask(i, "till", "b", "pay");
     finish(next_invocation(), PAID);
     finish(i, PAID ",['failed','boom']");
@@ -223,7 +223,7 @@ static void a_handoff_drops_a_detached_call(void **state)
 {
     (void)state;
     start_node(1);
-    struct invocation i = outlive_caller(0);
+    struct seen_invocation i = outlive_caller(0);
     testcluster_stop(&t, i.node);
     testcluster_run(&t, 20000);
     assert_null(t.nodes[i.node].rt);
@@ -286,7 +286,7 @@ static void a_declined_call_is_not_again(void **state)
 {
     (void)state;
     struct testcluster_peer *p = begin(0, "pay", 0, LONG_MS);
-    struct invocation i = expect_run(false);
+    struct seen_invocation i = expect_run(false);
     say(i.node, i.worker, "{'decline':[%lld]}", i.number - 1);
     finish(expect_run(false), PAID);
     expect(p, TROUPE_OK, "7");
@@ -308,7 +308,7 @@ static void a_call_that_finishes_during_a_suspension_runs_once(void **state)
 {
     (void)state;
     struct testcluster_peer *p = begin(0, "pay", 1, LONG_MS);
-    struct invocation i = expect_run(false);
+    struct seen_invocation i = expect_run(false);
     suspend();
     finish(i, PAID);
     testcluster_run(&t, 1000);
@@ -322,7 +322,7 @@ static void a_kept_answer_outlives_its_caller(void **state)
 {
     (void)state;
     struct testcluster_peer *p = begin(0, "pay", 1, 3000);
-    struct invocation i = expect_run(false);
+    struct seen_invocation i = expect_run(false);
     suspend();
     finish(i, PAID);
     expect(p, TROUPE_UNKNOWN, "still running");
@@ -347,7 +347,7 @@ static void an_outcome_is_again_and_keeps_its_key_after_a_takeover(void **state)
     start_node(1);
     cause("['task','job','',null,'done']");
     cause("['cancel_task','job','']");
-    struct invocation first = expect_run(false);
+    struct seen_invocation first = expect_run(false);
     testcluster_crash(&t, first.node);
     assert_int_equal(expect_run(true).random, first.random);
 }
@@ -358,7 +358,7 @@ static void time_at_the_worker_is_handler_time(void **state)
 {
     (void)state;
     const struct slow_call *worst = &t.nodes[0].rt->kinds.slow.worst;
-    struct invocation first = outlive_caller(0);
+    struct seen_invocation first = outlive_caller(0);
     struct testcluster_peer *p = begin(0, "pay", 2, LONG_MS);
     testcluster_run(&t, 1000);
     finish(first, PAID);

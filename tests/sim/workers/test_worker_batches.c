@@ -45,7 +45,7 @@ static void expect_state(const char *state)
 /* Checks that the two calls come again without batching, and that nothing of the batch is left. */
 static void expect_rejection(struct testcluster_peer *p)
 {
-    struct invocation i = next_invocation();
+    struct seen_invocation i = next_invocation();
     assert_true(i.again && i.joins == 0 && i.calls_n == 2);
     finish(i, "['read',1,null,[]],['read',2,null,[]]");
     expect(p, TROUPE_OK, "2");
@@ -90,7 +90,7 @@ static void a_rejected_batch_repeats_no_other_method(void **state)
     for (size_t i = 0; i < 4; i++)
         calls[i] = till_call("a", methods[i], ++sequence);
     struct testcluster_peer *p = testcluster_begin(&t, 0, calls, 4, 500);
-    struct invocation i = next_invocation();
+    struct seen_invocation i = next_invocation();
     assert_int_equal(i.calls_n, 3);
     finish(i, "['durable',7,null,[['later']]]," FIRST LAST);
     i = next_invocation();
@@ -156,7 +156,7 @@ static void a_batch_outlives_its_callers(void **state)
 {
     (void)state;
     struct testcluster_peer *p = begin_two("add", "add", 500);
-    struct invocation i = next_invocation();
+    struct seen_invocation i = next_invocation();
     expect(p, TROUPE_UNKNOWN, "still running");
     p = begin(0, "add", sequence, LONG_MS);
     finish(i, FIRST LAST);
@@ -182,7 +182,7 @@ static void batches_resume_after_4096_good_calls(void **state)
     expect(p, TROUPE_NOT_FOUND, "no");
     for (int n = 0; n <= 4096; n += 2) {
         p = begin_two("add", "add", LONG_MS);
-        struct invocation i = next_invocation();
+        struct seen_invocation i = next_invocation();
         assert_int_equal(i.joins != 0, n == 4096);
         finish(i, PAID "," PAID);
         expect(p, TROUPE_OK, "7");
@@ -215,7 +215,7 @@ static void a_retry_with_another_ack_level_rejects_the_batch(void **state)
 {
     (void)state;
     struct testcluster_peer *p = begin_two("note", "note", 500);
-    struct invocation i = next_invocation();
+    struct seen_invocation i = next_invocation();
     expect(p, TROUPE_UNKNOWN, "still running");
     struct rpc_call retry = till_call("a", "note", sequence);
     retry.ack = TROUPE_ACK_DURABLE;
@@ -323,7 +323,7 @@ static void a_receipt_that_expires_rejects_the_batch(void **state)
     finish(next_invocation(), "['volatile',7,'lost in a crash',[]]");
     expect(p, TROUPE_OK, "7");
     p = begin_sends(1, 4, 2);
-    struct invocation i = next_invocation();
+    struct seen_invocation i = next_invocation();
     struct plans *plans = entity__plans(till());
     for (uint64_t sender = 1; sender <= 3; sender++) {
         struct plan_receipt *r = plans_find_receipt(plans, sender);
@@ -341,7 +341,7 @@ static void only_joining_calls_share_an_invocation_with_a_large_state(void **sta
     (void)state;
     static char text[300000];
     struct testcluster_peer *p = begin(0, "pay", 0, LONG_MS);
-    struct invocation i = next_invocation();
+    struct seen_invocation i = next_invocation();
     snprintf(text, sizeof text, "{'done':[[%lld,[['durable',7,'%*s',[]]]]]}", i.number, 290000, "");
     testcluster_hear_worker(&t, 0, worker_frame_new(i.worker, WORKER_FRAME, requote(text)),
                             t.now.mono_ns + 1000);
@@ -365,15 +365,15 @@ static void only_joining_calls_share_an_invocation_with_a_large_state(void **sta
 static void a_full_batch_is_applied_and_surplus_results_are_ignored(void **state)
 {
     (void)state;
-    struct rpc_call calls[ERRAND_CALLS_MAX];
+    struct rpc_call calls[INVOCATION_CALLS_MAX];
     char results[TEXT_BYTES - 100];
     size_t len = 0;
-    for (int i = 0; i < ERRAND_CALLS_MAX; i++) {
+    for (int i = 0; i < INVOCATION_CALLS_MAX; i++) {
         calls[i] = till_call("a", "add", ++sequence);
         len += (size_t)snprintf(results + len, sizeof results - len, "%s",
-                                i + 1 < ERRAND_CALLS_MAX ? FIRST : LAST "," FIRST FIRST PAID);
+                                i + 1 < INVOCATION_CALLS_MAX ? FIRST : LAST "," FIRST FIRST PAID);
     }
-    struct testcluster_peer *p = testcluster_begin(&t, 0, calls, ERRAND_CALLS_MAX, LONG_MS);
+    struct testcluster_peer *p = testcluster_begin(&t, 0, calls, INVOCATION_CALLS_MAX, LONG_MS);
     finish(next_invocation(), results);
     expect(p, TROUPE_OK, "9");
     expect_state("\"paid\":9");
@@ -383,7 +383,7 @@ static void an_acked_mark_applies_within_a_batch(void **state)
 {
     (void)state;
     struct testcluster_peer *busy = begin(0, "pay", 0, LONG_MS);
-    struct invocation i = next_invocation();
+    struct seen_invocation i = next_invocation();
     t.acked = 4;
     struct testcluster_peer *p = begin(0, "add", 5, LONG_MS);
     t.acked = 0;
@@ -437,7 +437,7 @@ static void keys_move_to_the_archive_only_between_batches(void **state)
     (void)state;
     t.nodes[0].rt->self.config.backlog.row_bytes = 1;
     struct testcluster_peer *p = begin(0, "get", 0, LONG_MS);
-    struct invocation reading = next_invocation();
+    struct seen_invocation reading = next_invocation();
     struct testcluster_peer *first = begin_keyed(1), *second = begin_keyed(2);
     testcluster_run(&t, 10);
     finish(reading, "['read',7,null,[]]");
@@ -457,12 +457,12 @@ static void the_depth_limit_counts_the_whole_answer(void **state)
     (void)state;
     for (size_t depth = JSON_SCAN_DEPTH_MAX - 4; depth <= JSON_SCAN_DEPTH_MAX - 3; depth++) {
         char reply[2 * JSON_SCAN_DEPTH_MAX] = "", text[TEXT_BYTES];
-        struct errand_answer *answer;
+        struct invocation_answer *answer;
         memset(reply, '[', depth);
         memset(reply + depth, ']', depth);
         snprintf(text, sizeof text, "[[1,[['batched',%s,[]]]]]", reply);
         struct json_scan s = json_scan(requote(text));
-        assert_int_equal(errand_answers_read(&s, &manual.arena, &answer),
+        assert_int_equal(invocation_answers_read(&s, &manual.arena, &answer),
                          depth + 4 == JSON_SCAN_DEPTH_MAX);
     }
 }

@@ -118,7 +118,7 @@ static void a_participant_refuses_with_its_own_sentence(void **state)
 static void an_ask_gets_the_cause_if_its_worker_wants_it(void **state)
 {
     struct testcluster_peer *p = pay(home);
-    struct invocation outer = next_invocation();
+    struct seen_invocation outer = next_invocation();
     ask(outer, "till", remote, "pay");
     finish(next_invocation(), REFUSES);
     assert_has(manual.answer, "'we are closed',{" APPLICATION CLOSED "}]");
@@ -141,7 +141,7 @@ static void a_deferred_refusal_has_the_fields(void **state)
 {
     struct testcluster_peer *p = pay(away);
     uint64_t first = sequence;
-    struct invocation deferred = next_invocation();
+    struct seen_invocation deferred = next_invocation();
     finish(deferred, "['durable',0,{},[['later']]]");
     cause("['refuse',%lld,'FAILED_PRECONDITION','we are closed'," DETAILS "]", deferred.random);
     assert_has(error_of(p), APPLICATION CLOSED);
@@ -151,7 +151,7 @@ static void a_deferred_refusal_has_the_fields(void **state)
 static void a_sender_gets_the_fields_even_if_the_first_reply_is_lost(void **state)
 {
     cause("['send','till','%s','pay',{'seat':4},0]", remote);
-    struct invocation receiver = next_invocation();
+    struct seen_invocation receiver = next_invocation();
     testcluster_crash(&t, home);
     finish(receiver, REFUSES);
     testcluster_run(&t, 500);
@@ -159,7 +159,7 @@ static void a_sender_gets_the_fields_even_if_the_first_reply_is_lost(void **stat
     t.nodes[away].believes = STORE_FATE_BURIED;
     testcluster_start(&t, away);
     start_worker(away, HELLO("'causes':true,"));
-    struct invocation hook = next_invocation();
+    struct seen_invocation hook = next_invocation();
     assert_has(manual.call, "{'request':{'seat':4},'cause':{" APPLICATION CLOSED "}}");
     finish(hook, "['read',null,null,[]]");
 }
@@ -175,7 +175,7 @@ static void a_failed_task_has_the_fields(void **state)
     next_invocation();
     assert_has(manual.call, "'cause':{" APPLICATION CLOSED "}");
     testcluster_crash(&t, home); /* the outcome has to come from the store */
-    struct invocation done = next_invocation();
+    struct seen_invocation done = next_invocation();
     assert_has(manual.call, "'cause':{" APPLICATION CLOSED "}");
     finish(done, PAID);
 }
@@ -240,7 +240,7 @@ static bool is_send_rejected(const char *result)
 {
     cause("['send','till','%s','pay',null,0]", remote);
     finish(next_invocation(), result);
-    struct invocation next = next_invocation();
+    struct seen_invocation next = next_invocation();
     finish(next, PAID);
     testcluster_run(&t, 100);
     return next.node == home;
@@ -324,7 +324,7 @@ static void an_id_is_logged_although_the_log_is_full(void **state)
 {
     struct testcluster_peer *p = pay(home);
     p->request.from_end_user = true;
-    struct invocation i = next_invocation();
+    struct seen_invocation i = next_invocation();
     const char *lines = text("[%lld,'info','x']", i.number);
     for (int k = 0; k < LOGS_MAX; k++)
         lines = text("%s,[%lld,'info','x']", lines, i.number);
@@ -396,7 +396,7 @@ static void slow_methods_make_the_time_limit_final(void **state)
     for (size_t i = 0; i < 2; i++) {
         struct testcluster_peer *p = pay(home);
         finish(next_invocation(), text(ALSO("%s"), ids[i]));
-        struct invocation slow = next_invocation();
+        struct seen_invocation slow = next_invocation();
         const char *error = error_of(p);
         assert_has(error, "ABORTED");
         assert_has(error, "'reason':'TIME_LIMIT'");
@@ -418,7 +418,7 @@ static void a_wait_for_other_calls_is_worth_a_retry(void **state)
     for (size_t i = 0; i < 4; i++) {
         struct rpc_call call = till_call(ids[i % 2], "pay", 0);
         struct testcluster_peer *other = testcluster_begin(&t, home, &call, 1, LONG_MS);
-        struct invocation last = next_invocation();
+        struct seen_invocation last = next_invocation();
         struct testcluster_peer *p = pay(home);
         finish(next_invocation(), text(ALSO("%s"), ids[i % 2]));
         if (i >= 2) { /* the participant starts, but late */
@@ -454,7 +454,7 @@ static void a_worker_that_another_entity_blocks_is_worth_a_retry(void **state)
     next_invocation();
     struct rpc_call call = till_call(id, "pay", 0);
     struct testcluster_peer *other = testcluster_begin(&t, away, &call, 1, LONG_MS);
-    struct invocation blocker = next_invocation();
+    struct seen_invocation blocker = next_invocation();
     testcluster_run(&t, 700);
     say(away, blocker.worker, "{'busy':[%lld]}", blocker.number);
     assert_has(error_of(p), "'reason':'NODE'");
@@ -471,9 +471,9 @@ static void a_new_key_is_no_repetition(void **state)
         call.first = first == 1;
         t.client = rpc_key_client((uint64_t)first + 1);
         struct testcluster_peer *p = testcluster_begin(&t, away, &call, 1, LONG_MS);
-        struct invocation outer = next_invocation();
+        struct seen_invocation outer = next_invocation();
         ask(outer, "till", remote, "pay");
-        struct invocation inner = next_invocation();
+        struct seen_invocation inner = next_invocation();
         assert_int_equal(outer.again, first == 0);
         assert_int_equal(inner.again, first == 0);
         finish(inner, PAID);
@@ -488,9 +488,9 @@ static void the_ask_of_a_repeated_reminder_or_task_is_a_repetition(void **state)
     testcluster_run(&t, 5000);
     cause("['remind','r',%llu,0,'once',null]", (unsigned long long)t.now.wall_ms + 1000);
     for (int run = 0; run < 2; run++) {
-        struct invocation reminder = next_invocation();
+        struct seen_invocation reminder = next_invocation();
         ask(reminder, "till", remote, "pay");
-        struct invocation inner = next_invocation();
+        struct seen_invocation inner = next_invocation();
         assert_int_equal(inner.again, run == 1);
         finish(inner, "['refused','UNAVAILABLE','later',{}]");
         finish(reminder, run == 0 ? THROWS : PAID);
@@ -500,7 +500,7 @@ static void the_ask_of_a_repeated_reminder_or_task_is_a_repetition(void **state)
         testcluster_run(&t, 3000);
         say(home, manual.workers_n, "{'call':[[1,%lld,'1','till','%s','pay',null,9000]]}",
             manual.attempt, remote);
-        struct invocation inner = next_invocation();
+        struct seen_invocation inner = next_invocation();
         assert_int_equal(inner.again, run == 1);
         finish(inner, PAID);
         say(home, manual.workers_n, "{'finish':[[%lld,'INTERNAL','boom']]}", manual.attempt);
@@ -510,13 +510,13 @@ static void the_ask_of_a_repeated_reminder_or_task_is_a_repetition(void **state)
 static void the_ask_of_a_reminder_whose_worker_died_is_a_repetition(void **state)
 {
     cause("['remind','r',%llu,0,'once',null]", (unsigned long long)t.now.wall_ms + 1000);
-    struct invocation lost = next_invocation();
+    struct seen_invocation lost = next_invocation();
     testcluster_hear_worker(
         &t, home, worker_frame_new(lost.worker, WORKER_GONE, troupe_bytes(NULL, 0)), t.now.mono_ns);
     start_worker(home, HELLO(""));
-    struct invocation reminder = next_invocation();
+    struct seen_invocation reminder = next_invocation();
     ask(reminder, "till", remote, "pay");
-    struct invocation inner = next_invocation();
+    struct seen_invocation inner = next_invocation();
     assert_true(inner.again);
     finish(inner, PAID);
     finish(reminder, PAID);

@@ -53,7 +53,7 @@ static const struct tally *tally_of(const char *kind)
 static void call_with_note(const char *method, const char *result, enum troupe_status status)
 {
     struct testcluster_peer *p = begin(0, method, 0, LONG_MS);
-    struct invocation i = next_invocation();
+    struct seen_invocation i = next_invocation();
     say(0, i.worker, "{'done':[[%lld,[%s],[[0," NOTE "]]]]}", i.number, result);
     expect(p, status, status == TROUPE_PERMISSION_DENIED ? "not executed" : "");
 }

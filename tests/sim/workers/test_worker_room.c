@@ -1,4 +1,4 @@
-/* The room of errands, their size after a refusal, and the turns of reminders and calls. */
+/* The room of invocations, their size after a refusal, and the turns of reminders and calls. */
 #include "tests/sim/workers/manual_worker.h"
 
 #include "node/entities/entity.h"
@@ -11,7 +11,7 @@
 #define SEND    "['send','till','b','pay',null,3600000]"
 #define INVALID "['durable',7,{},[['subscribe','']]]"
 
-static json_t *errand; /* the last one */
+static json_t *invocation; /* the last one */
 
 static enum troupe_outcome ignore(struct troupe_ctx *ctx, void *state, size_t method,
                                   struct troupe_bytes payload)
@@ -24,7 +24,7 @@ static int start_nothing(struct troupe_ctx *ctx, struct troupe_bytes saved, bool
                          void **state)
 {
     (void)ctx, (void)saved, (void)is_new;
-    *state = &errand;
+    *state = &invocation;
     return 0;
 }
 
@@ -49,8 +49,8 @@ static const struct troupe_kind in_c = {
     .stop = stop_nothing,
 };
 
-/* Keeps the errands of till/a, and answers those of other tills. */
-static void keep_errand(struct testcluster *tc, uint32_t n, struct worker_frame *f)
+/* Keeps the invocations of till/a, and answers those of other tills. */
+static void keep_invocation(struct testcluster *tc, uint32_t n, struct worker_frame *f)
 {
     json_t *frame = json_loadb((char *)f->bytes, f->len, 0, NULL);
     json_t *one = json_array_get(json_object_get(frame, "do"), 0);
@@ -60,8 +60,8 @@ static void keep_errand(struct testcluster *tc, uint32_t n, struct worker_frame 
         free(f);
     } else {
         if (one != NULL) {
-            json_decref(errand);
-            errand = json_incref(one);
+            json_decref(invocation);
+            invocation = json_incref(one);
         }
         on_worker(tc, n, f);
     }
@@ -72,7 +72,7 @@ static int set_up(void **state)
 {
     (void)state;
     open_cluster(&in_c);
-    t.on_worker = keep_errand;
+    t.on_worker = keep_invocation;
     start_worker(0, "{'protocol':1,'room':true," KINDS);
     return 0;
 }
@@ -86,7 +86,7 @@ static struct testcluster_peer *begin_many(size_t n)
 }
 
 /* Answers with `n` copies of a result. */
-static void finish_with(struct invocation i, const char *result, size_t n)
+static void finish_with(struct seen_invocation i, const char *result, size_t n)
 {
     char *text;
     size_t len;
@@ -101,13 +101,13 @@ static void finish_with(struct invocation i, const char *result, size_t n)
     free(text);
 }
 
-/* Returns the room of an errand of two calls. It lives until the next errand. */
+/* Returns the room of an invocation of two calls. It lives until the next invocation. */
 static const json_t *current_room(void)
 {
     struct testcluster_peer *p = begin_many(2);
     finish(next_invocation(), PAID "," PAID);
     expect(p, TROUPE_OK, "7");
-    return json_array_get(errand, 8);
+    return json_array_get(invocation, 8);
 }
 
 static void check_room(const char *line)
@@ -186,17 +186,17 @@ static void the_room_shrinks_with_use(void **state)
     assert_true(amount("sends") <= sends && amount("reminders") <= reminders);
 }
 
-static void the_room_holds_when_the_limit_falls_during_an_errand(void **state)
+static void the_room_holds_when_the_limit_falls_during_an_invocation(void **state)
 {
     (void)state;
     struct testcluster_peer *p = begin_many(2);
-    struct invocation i = next_invocation();
+    struct seen_invocation i = next_invocation();
     t.nodes[0].rt->self.config.backlog.bytes_max = 1;
     finish_with(i, "['durable',7,{},[" SEND "]]", 2);
     expect(p, TROUPE_OK, "7");
 }
 
-static void a_slowed_entity_gets_small_errands(void **state)
+static void a_slowed_entity_gets_small_invocations(void **state)
 {
     (void)state;
     t.nodes[0].rt->self.config.backlog.slowed_above = 1;
@@ -207,7 +207,7 @@ static void a_slowed_entity_gets_small_errands(void **state)
     uint64_t began_ns = t.now.mono_ns;
     struct testcluster_peer *p = begin_many(10);
     for (size_t done = 0; done < 10;) {
-        struct invocation i = next_invocation();
+        struct seen_invocation i = next_invocation();
         assert_in_range(i.calls_n, 1, 3);
         finish_with(i, PAID, i.calls_n);
         done += i.calls_n;
@@ -224,15 +224,15 @@ static void a_kind_in_c_is_no_certain_recipient(void **state)
     assert_int_equal(json_array_size(json_object_get(current_room(), "to")), 0);
 }
 
-static void errands_shrink_after_a_refusal_and_then_double(void **state)
+static void invocations_shrink_after_a_refusal_and_then_double(void **state)
 {
     (void)state;
     start_worker(0, "{'protocol':1,'code':'older'," KINDS);
     say(0, manual.workers_n - 1, "{'leave':[]}");
     testcluster_run(&t, 10);
     struct testcluster_peer *p = begin_many(1 + 127);
-    struct invocation i = next_invocation();
-    assert_true(i.calls_n == 64 && json_array_size(errand) == 8);
+    struct seen_invocation i = next_invocation();
+    assert_true(i.calls_n == 64 && json_array_size(invocation) == 8);
     finish_with(i, INVALID, 64);
     for (size_t n = 1; n <= 64; n *= 2) {
         i = next_invocation();
@@ -249,7 +249,7 @@ static void a_skipped_call_is_not_a_repetition(void **state)
     (void)state;
     struct testcluster_peer *p = begin_many(4);
     finish(next_invocation(), INVALID);
-    struct invocation i = next_invocation();
+    struct seen_invocation i = next_invocation();
     assert_false(i.again);
     finish(i, PAID);
     finish(next_invocation(), PAID ",['omitted']");
@@ -263,7 +263,7 @@ static void a_durable_message_is_marked(void **state)
 {
     (void)state;
     cause("['send','till','a','pay',null,0]");
-    struct invocation i = next_invocation();
+    struct seen_invocation i = next_invocation();
     assert_non_null(strstr(manual.call, "\"message\":true"));
     finish(i, PAID);
 }
@@ -274,7 +274,7 @@ static void timers_and_calls_take_turns(void **state)
     for (int n = 0; n < 200; n++)
         cause("['timer','%d',20000,null]", n);
     struct testcluster_peer *p = begin(0, "pay", 0, LONG_MS);
-    struct invocation i = next_invocation();
+    struct seen_invocation i = next_invocation();
     testcluster_run(&t, 21000);
     struct testcluster_peer *many = begin_many(200);
     testcluster_run(&t, 10);
@@ -311,8 +311,8 @@ static void a_long_timer_name_survives_a_handoff(void **state)
     assert_non_null(strstr(manual.call, result));
 }
 
-/* The worker ends the errand at the call that does use `also`, so the next one has not run. */
-static void calls_that_may_use_also_share_an_errand(void **state)
+/* The worker ends the invocation at the call that does use `also`, so the next one has not run. */
+static void calls_that_may_use_also_share_an_invocation(void **state)
 {
     (void)state;
     const char *adds = "['durable',7,{'paid':7},[['also','till','b','pay',null]]]";
@@ -323,10 +323,10 @@ static void calls_that_may_use_also_share_an_errand(void **state)
     char results[128];
     snprintf(results, sizeof results, "['refused','ALREADY_EXISTS','taken'],%s", adds);
     p = begin_many(3);
-    struct invocation all = next_invocation();
+    struct seen_invocation all = next_invocation();
     assert_int_equal(all.calls_n, 3);
     finish_with(all, results, 1);
-    struct invocation rest = next_invocation();
+    struct seen_invocation rest = next_invocation();
     assert_int_equal(rest.calls_n, 1);
     assert_false(rest.again);
     finish_with(rest, adds, 1);
@@ -338,17 +338,17 @@ int main(void)
     const struct CMUnitTest tests[] = {
         TEST(the_node_agrees_with_the_table_of_effects),
         TEST(the_room_shrinks_with_use),
-        TEST(calls_that_may_use_also_share_an_errand),
-        TEST(the_room_holds_when_the_limit_falls_during_an_errand),
-        TEST(a_slowed_entity_gets_small_errands),
+        TEST(calls_that_may_use_also_share_an_invocation),
+        TEST(the_room_holds_when_the_limit_falls_during_an_invocation),
+        TEST(a_slowed_entity_gets_small_invocations),
         TEST(a_kind_in_c_is_no_certain_recipient),
-        TEST(errands_shrink_after_a_refusal_and_then_double),
+        TEST(invocations_shrink_after_a_refusal_and_then_double),
         TEST(a_skipped_call_is_not_a_repetition),
         TEST(a_durable_message_is_marked),
         TEST(timers_and_calls_take_turns),
         TEST(a_long_timer_name_survives_a_handoff),
     };
     int failed = cmocka_run_group_tests(tests, NULL, NULL);
-    json_decref(errand);
+    json_decref(invocation);
     return failed;
 }

@@ -42,10 +42,10 @@ static int set_up(void **state)
 }
 
 /* Returns the next invocation, whose first call must have exactly these of the four members. */
-static struct invocation expect_extra(const char *expected)
+static struct seen_invocation expect_extra(const char *expected)
 {
     static const char *const names[] = {"trace", "link", "via", "sender"};
-    struct invocation i = next_invocation();
+    struct seen_invocation i = next_invocation();
     char seen[TEXT_BYTES] = "";
     json_t *call = json_loads(manual.call, 0, NULL);
     for (size_t k = 0; k < sizeof names / sizeof names[0]; k++) {
@@ -92,7 +92,7 @@ static void a_repeating_reminder_links_each_turn(void **state)
     remind(1000, 5000);
     finish(expect_extra("link=" CLIENT), CAST);
     finish(expect_extra("via=cast sender=till/a"), PAID);
-    struct invocation i = expect_extra("link=" CLIENT);
+    struct seen_invocation i = expect_extra("link=" CLIENT);
     say(0, i.worker, "{'done':[[%lld,[" CAST "],[[0,{'span':'" SPAN "'}]]]]}", i.number);
     expect_extra("trace=" SPAN " via=cast sender=till/a");
 }
@@ -103,7 +103,7 @@ static void a_timer_keeps_its_trace_in_a_handoff_and_links_the_next(void **state
     cause("['timer','pay',40000,null]");
     start_node(1);
     testcluster_stop(&t, 0);
-    struct invocation i = expect_extra("trace=" CLIENT);
+    struct seen_invocation i = expect_extra("trace=" CLIENT);
     assert_int_equal(i.node, 1);
     finish(i, "['durable',7,{},[['timer','pay',1000,null]]]");
     expect_extra("link=" CLIENT);
@@ -132,7 +132,7 @@ static void a_detached_call_keeps_its_own_trace(void **state)
     struct rpc_call call = till_call("a", "pay", 0);
     call.trace = troupe_bytes_of(SPAN);
     struct testcluster_peer *p = testcluster_begin(&t, 0, &call, 1, 100);
-    struct invocation i = expect_extra("trace=" SPAN);
+    struct seen_invocation i = expect_extra("trace=" SPAN);
     expect(p, TROUPE_UNKNOWN, "still running");
     finish(i, CAST);
     expect_extra("trace=" SPAN " via=cast sender=till/a");
@@ -143,7 +143,7 @@ static void a_participant_keeps_its_trace_after_its_transaction(void **state)
     (void)state;
     struct testcluster_peer *p = begin(0, "pay", 0, LONG_MS);
     finish(next_invocation(), "['durable',7,{},[['also','till','b','pay',null]]]");
-    struct invocation i = expect_extra("trace=" CLIENT " via=also sender=till/a");
+    struct seen_invocation i = expect_extra("trace=" CLIENT " via=also sender=till/a");
     expect(p, TROUPE_ABORTED, "till/b did not agree");
     logged[0] = '\0';
     say(0, 1, "{'log':[[%lld,'info','hi']]}", i.number);
@@ -159,7 +159,7 @@ static void each_call_of_an_invocation_asks_with_its_own_trace(void **state)
     cause("%s", "");
     calls[0].trace = troupe_bytes_of(SPAN);
     struct testcluster_peer *p = testcluster_begin(&t, 0, calls, 2, LONG_MS);
-    struct invocation i = expect_extra("trace=" SPAN);
+    struct seen_invocation i = expect_extra("trace=" SPAN);
     assert_int_equal(i.calls_n, 2);
     say(0, 1, "{'call':[[1,%lld,'%lld.1','till','c','get',null,9000]]}", i.number, i.random);
     finish(expect_extra("trace=" SPAN " via=ask sender=till/a"), "['read',0,null,[]]");
@@ -178,7 +178,7 @@ static void a_cancelled_invocation_leaves_no_trace_behind(void **state)
     expect(p, TROUPE_DEADLINE_EXCEEDED, "did not finish");
     t.traceparent = NULL;
     p = begin(0, "pay", 0, LONG_MS);
-    struct invocation i = expect_extra("");
+    struct seen_invocation i = expect_extra("");
     logged[0] = '\0';
     say(0, 1, "{'log':[[%lld,'info','hi']]}", i.number);
     expect_line("entity=till/a;text=hi;");
@@ -231,7 +231,7 @@ static void a_line_names_its_call_even_after_the_end(void **state)
 {
     (void)state;
     struct testcluster_peer *p = begin(0, "pay", 0, LONG_MS);
-    struct invocation i = next_invocation();
+    struct seen_invocation i = next_invocation();
     say(0, 1, "{'log':[[%lld,'info','older SDK']]}", i.number);
     expect_line("entity=till/a;text=older SDK;trace_id=" TRACE_ID ";span_id=" CLIENT_SPAN_ID ";");
     finish(i, PAID);

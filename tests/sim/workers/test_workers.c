@@ -134,7 +134,7 @@ static void handlers_ask_each_other(void **state)
     expect(a, TROUPE_INVALID_ARGUMENT, NULL);
 }
 
-/* The question is asked again with the errand, and what it asks for is done once. */
+/* The question is asked again with the invocation, and what it asks for is done once. */
 static void a_question_of_a_dead_worker_is_done_once(void **state)
 {
     (void)state;
@@ -181,7 +181,7 @@ static void a_deleted_entity_begins_anew(void **state)
     expect(call("a", "put", "{\"n\": 8}"), TROUPE_OK, "1");
 }
 
-static void many_calls_of_a_request_are_one_errand(void **state)
+static void many_calls_of_a_request_are_one_invocation(void **state)
 {
     (void)state;
     struct rpc_call calls[40];
@@ -311,7 +311,7 @@ int main(void)
         TEST(a_question_of_a_dead_worker_is_done_once),
         TEST(who_waits_for_itself_is_told),
         TEST(a_deleted_entity_begins_anew),
-        TEST(many_calls_of_a_request_are_one_errand),
+        TEST(many_calls_of_a_request_are_one_invocation),
         TEST(idle_entities_stop),
         TEST(a_dead_worker_loses_nothing),
         TEST(a_deadly_call_is_found_out),

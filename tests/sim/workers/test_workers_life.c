@@ -259,7 +259,7 @@ static void a_retry_waits_for_the_same_answer(void **state)
     expect_in("a", "[3]");
 }
 
-/* ---- with an errand out ---- */
+/* ---- with an invocation out ---- */
 
 static void a_purged_entity_begins_anew(void **state)
 {
@@ -365,7 +365,7 @@ static void a_node_that_cannot_stop_is_at_rest(void **state)
 
 /* ---- workers come and go ---- */
 
-static void two_workers_share_the_errands(void **state)
+static void two_workers_share_the_invocations(void **state)
 {
     (void)state;
     begin_anew((struct fake_workers){.answer_ns = 20 * TESTCLUSTER_MS}, 2);
@@ -382,8 +382,8 @@ static void two_workers_share_the_errands(void **state)
     expect_in("b", "[1,1,1,1,1,1,1,1,1,1]");
 }
 
-/* Two have an errand each: one of them dies, and the other one leaves when it has answered. */
-static void who_leaves_gets_no_more_errands(void **state)
+/* Two have an invocation each: one of them dies, and the other one leaves when it has answered. */
+static void who_leaves_gets_no_more_invocations(void **state)
 {
     (void)state;
     begin_anew((struct fake_workers){.answer_ns = 20 * TESTCLUSTER_MS}, 2);
@@ -426,8 +426,8 @@ int main(void)
         TEST(who_waits_behind_a_deadly_call_is_told),
         TEST(a_node_that_stops_waits_for_workers),
         TEST(a_node_that_cannot_stop_is_at_rest),
-        TEST(two_workers_share_the_errands),
-        TEST(who_leaves_gets_no_more_errands),
+        TEST(two_workers_share_the_invocations),
+        TEST(who_leaves_gets_no_more_invocations),
     };
     return cmocka_run_group_tests_name("workers_life", tests, NULL, NULL);
 }

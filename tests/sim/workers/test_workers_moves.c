@@ -1,5 +1,5 @@
-/* Partitions move while workers have errands of their entities: what was not done yet is done by
- * the next owner's worker, and once. */
+/* Partitions move while workers have invocations of their entities: what was not done yet is done
+ * by the next owner's worker, and once. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -227,7 +227,8 @@ static void whoever_is_told_of_a_send_waits_for_its_turn(void **state)
     assert_int_equal(fakes.changed_n, 0);
 }
 
-/* Events keep coming for subscribers that have errands out while their partitions are frozen. */
+/* Events keep coming for subscribers that have invocations out while their partitions are frozen.
+ */
 static void events_are_missed_while_a_partition_is_frozen(void **state)
 {
     (void)state;
@@ -292,7 +293,7 @@ static void at_each_moment(void **state)
     }
 }
 
-/* Workers have slow errands out when the handoff begins. Returns at the story's moment. */
+/* Workers have slow invocations out when the handoff begins. Returns at the story's moment. */
 static void begin_handoff(void)
 {
     testcluster_run(&t, 10);

@@ -65,7 +65,7 @@ static void a_duplicate_behind_another_call_reaches_no_worker(void **state)
     assert_int_equal(fakes.ran_n, ran_n + 1);
 }
 
-/* The second of an errand's three calls is given up. */
+/* The second of an invocation's three calls is given up. */
 static void a_call_finishes_after_its_caller_gave_up(void **state)
 {
     (void)state;

@@ -1,5 +1,5 @@
-/* Errands that wait for others: these may need the same worker, and must get it before the first
- * ones are answered. */
+/* Invocations that wait for others: these may need the same worker, and must get it before the
+ * first ones are answered. */
 #include "tests/sim/workers/test_workers.h"
 
 static const enum troupe_status ALL_OK[CALLS_MAX];
@@ -13,7 +13,7 @@ static void end_soon(struct testcluster_peer *p)
     end(p, ALL_OK);
 }
 
-/* ---- errands whose worker has died are tried one at a time ---- */
+/* ---- invocations whose worker has died are tried one at a time ---- */
 
 /* The one that is tried first asks the entity of the next one. */
 static void one_asks_the_next_one(void **state)
@@ -44,7 +44,8 @@ static void one_asks_somebody_new(void **state)
     expect_in("b", "[2]");
 }
 
-/* The worker that is to try an errand has another one, which waits for the entity of the first. */
+/* The worker that is to try an invocation has another one, which waits for the entity of the first.
+ */
 static void the_only_worker_left_waits_for_one(void **state)
 {
     (void)state;
@@ -106,8 +107,8 @@ static void two_questions_are_no_circle(void **state)
     expect_in("c", "[3]");
 }
 
-/* The first errand is asked again after its worker's death, and so is its question, while what the
- * question has led to comes back. */
+/* The first invocation is asked again after its worker's death, and so is its question, while what
+ * the question has led to comes back. */
 static void a_circle_is_found_after_a_death(void **state)
 {
     (void)state;
@@ -153,7 +154,7 @@ static void a_question_leaves_when_all_before_it_is_saved(void **state)
 
 /* ---- handlers that do not return ---- */
 
-/* An errand is behind the handler that hangs, and another one comes later. */
+/* An invocation is behind the handler that hangs, and another one comes later. */
 static void who_hangs_holds_up_nobody(void **state)
 {
     (void)state;
@@ -172,7 +173,7 @@ static void who_hangs_holds_up_nobody(void **state)
     expect_in("b", "[1]");
 }
 
-/* The only worker wants no more errands, and is not done with what it has. */
+/* The only worker wants no more invocations, and is not done with what it has. */
 static void who_leaves_holds_up_nobody(void **state)
 {
     (void)state;

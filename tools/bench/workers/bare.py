@@ -27,9 +27,9 @@ def send(message):
     link.sendall(len(body).to_bytes(4, "big") + body)
 
 
-def answer(errand):
-    state = errand[3] or STATES[errand[1]]
-    return [errand[0], [[KEEP[call[1]], 0, state, []] for call in errand[6]]]
+def answer(invocation):
+    state = invocation[3] or STATES[invocation[1]]
+    return [invocation[0], [[KEEP[call[1]], 0, state, []] for call in invocation[6]]]
 
 
 METHODS = [{"name": name, "keep": keep} for name, keep in KEEP.items()]
@@ -37,7 +37,7 @@ send({"hello": {"protocol": 1, "program": "bare.py", "kinds": [{"name": kind, "m
 while len(head := frames.read(4)) == 4:
     message = read(frames.read(int.from_bytes(head, "big")))
     if "do" in message:
-        send({"done": [answer(errand) for errand in message["do"]]})
+        send({"done": [answer(invocation) for invocation in message["do"]]})
     elif "ping" in message:
         send({"pong": []})
     elif "leave" in message:

@@ -119,10 +119,10 @@ struct step {
     struct step *first;       /* of the same delivery */
     uint32_t root;            /* the number of the ancestor that ran on an empty state */
     uint64_t key;             /* in a worker */
-    uint64_t errand;          /* in a worker: identifies the errand in the whole cluster */
+    uint64_t invocation;      /* in a worker: identifies the invocation in the whole cluster */
     uint64_t ran_ns, wall_ms; /* in a worker; the latter by the node's clock */
     bool again;               /* in a worker */
-    bool is_final; /* in a worker: only a fault can make the call run in another errand */
+    bool is_final; /* in a worker: only a fault can make the call run in another invocation */
     struct step *next_in_bucket;
     uint64_t replaced_ns;  /* when the store got a later step; 0: the state may still be current */
     uint64_t confirmed_ns; /* when its owner knew the commit of a row with this step; or 0 */
@@ -357,8 +357,8 @@ void combined__check_entry(struct world *w, const char *id, uint32_t expected,
  * step's code, data and sentence. */
 const struct step *combined__find_refusal(struct world *w, struct troupe_bytes message,
                                           const struct troupe_cause *cause);
-/* Checks that at most one errand runs an `ask` as its first attempt. That errand need not be the
- * earliest, because a retry can overtake the first attempt. */
+/* Checks that at most one invocation runs an `ask` as its first attempt. That invocation need not
+ * be the earliest, because a retry can overtake the first attempt. */
 void combined__check_again(struct world *w, struct step *step, const struct script_call *c);
 /* Checks that a client's call has no earlier result that a neighbour's refusal has voided. */
 void combined__check_once(struct world *w, struct step *step, const struct script_call *c);

@@ -3,18 +3,18 @@
 #include "tools/sim/combined/traces.h"
 #include "tools/sim/json.h"
 
-/* Belongs to script_call.writes: what earlier calls of the errand have done. */
-struct errand_notes {
+/* Belongs to script_call.writes: what earlier calls of the invocation have done. */
+struct invocation_notes {
     bool changed_entries;
     uint32_t user; /* of the last call */
 };
 
-/* Returns SCRIPT_READ if the call can go on. After a write of the same errand, an SDK would answer
- * the read itself. */
+/* Returns SCRIPT_READ if the call can go on. After a write of the same invocation, an SDK would
+ * answer the read itself. */
 static enum script_outcome read_entry(struct script_call *c, const struct order *o,
                                       const struct member_state *s)
 {
-    const struct errand_notes *notes = c->writes;
+    const struct invocation_notes *notes = c->writes;
     uint32_t key = o->number % MEMBER_KEYS;
     struct script_answer answer;
     if (!order_has(o, EFFECT_READ) || (notes != NULL && notes->changed_entries))
@@ -31,12 +31,12 @@ static enum script_outcome read_entry(struct script_call *c, const struct order 
 
 static void take_notes(struct script_call *c, const struct order *o)
 {
-    const struct errand_notes *before = c->writes;
-    struct errand_notes notes = {.changed_entries = order_has(o, EFFECT_ENTRIES) ||
-                                                    order_has(o, EFFECT_DELETE) ||
-                                                    (before != NULL && before->changed_entries),
-                                 .user = o->user};
-    struct errand_notes *kept = arena_alloc(c->arena, sizeof notes);
+    const struct invocation_notes *before = c->writes;
+    struct invocation_notes notes = {.changed_entries = order_has(o, EFFECT_ENTRIES) ||
+                                                        order_has(o, EFFECT_DELETE) ||
+                                                        (before != NULL && before->changed_entries),
+                                     .user = o->user};
+    struct invocation_notes *kept = arena_alloc(c->arena, sizeof notes);
     INVARIANT(kept != NULL);
     *kept = notes;
     c->w->stats.combined.mixed_callers += before != NULL && before->user != o->user;

@@ -32,7 +32,7 @@ struct combined_stats {
     uint64_t listed;             /* committed calls of clients' transactions */
     uint64_t transaction_asks;   /* committed parts of transactions that have asked */
     uint64_t refusals;           /* received by clients */
-    uint64_t mixed_callers;      /* calls that followed another caller's call in one errand */
+    uint64_t mixed_callers;      /* calls that followed another caller's call in one invocation */
     uint64_t single_runs;        /* calls behind another one that had to run only once */
     uint64_t ordered_sends;      /* stored sends that had a predecessor to compare with */
     uint64_t plans_in_entries;   /* checked rows whose plans were entries */

@@ -186,7 +186,7 @@ static bool excuses_clock(struct world *w, const struct order *o)
 void combined__check_again(struct world *w, struct step *step, const struct script_call *c)
 {
     const struct order *o = step->order;
-    step->errand = c->errand ^ c->now_ms << 20;
+    step->invocation = c->invocation ^ c->now_ms << 20;
     step->ran_ns = w->now_ns;
     step->wall_ms = c->now_ms;
     step->again = c->again;
@@ -194,15 +194,15 @@ void combined__check_again(struct world *w, struct step *step, const struct scri
     if (c->again || o->parent == NULL || o->via != EFFECT_ASK)
         return;
     for (const struct step *s = step->earlier; s != NULL; s = s->earlier) {
-        if (s->key == step->key && s->errand != step->errand && !s->again &&
+        if (s->key == step->key && s->invocation != step->invocation && !s->again &&
             !combined__excuses(w, o, EXCUSE_COMMITS) && !excuses_clock(w, o))
             combined__fail(w, o, "step %u repeats step %u without `again`", step->number,
                            s->number);
     }
 }
 
-/* An errand's first call can run on top of a transaction, which a conflict rolls back. A new owner
- * repeats the errands of the previous one, and a deletion forgets the request IDs. */
+/* An invocation's first call can run on top of a transaction, which a conflict rolls back. A new
+ * owner repeats the invocations of the previous one, and a deletion forgets the request IDs. */
 void combined__check_once(struct world *w, struct step *step, const struct script_call *c)
 {
     const struct order *o = step->order;
@@ -213,7 +213,7 @@ void combined__check_once(struct world *w, struct step *step, const struct scrip
     step->is_final = c->index > 0 && !c->near_batch;
     w->stats.combined.single_runs += step->is_final;
     for (const struct step *s = step->earlier; s != NULL; s = s->earlier) {
-        if (s->is_final && s->errand != step->errand)
+        if (s->is_final && s->invocation != step->invocation)
             combined__fail(w, o, "step %u repeats step %u without a fault", step->number,
                            s->number);
     }

@@ -6,7 +6,7 @@ enum {
     FIRST_CLIENT_ID = 12000,
     WINDOW = 8,
     WINDOW_STEP_MS = 2000,
-    BEAT_MS = 60, /* calls begin on a beat, so that errands have several */
+    BEAT_MS = 60, /* calls begin on a beat, so that invocations have several */
     TIMEOUT_MS_MAX = 600,
     SLACK_MS = 200,
     GIVE_UP_MS_MAX = 3000,

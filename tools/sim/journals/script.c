@@ -1,10 +1,10 @@
-/* The journal in a scripted worker. The node has not seen the errand's writes, so the worker merges
- * them into each read, as an SDK does. */
+/* The journal in a scripted worker. The node has not seen the invocation's writes, so the worker
+ * merges them into each read, as an SDK does. */
 #include "common/base/invariant.h"
 #include "proto/json/scan.h"
 #include "tools/sim/journals/journals_impl.h"
 
-/* The errand's writes, newest first, in script_call.writes. */
+/* The invocation's writes, newest first, in script_call.writes. */
 struct write {
     const struct write *earlier;
     struct journal_step step;
@@ -99,7 +99,7 @@ static bool add_writes(struct merge *m, const struct write *write)
     return m->range.exact && (m->n > 0 || m->range.after < m->trimmed);
 }
 
-/* Asks for enough entries to replace those that the errand has deleted. */
+/* Asks for enough entries to replace those that the invocation has deleted. */
 static const char *query(struct script_call *c, const struct merge *m)
 {
     struct journal_range r = m->range;
@@ -165,7 +165,7 @@ static void check_bounds(const struct script_call *c, const struct journal_state
         s->last == 0 ? "{}"
                      : arena_printf(c->arena, "{\"log\":[%u,%u]}", s->trimmed + 1, s->last + 1);
     if (!troupe_bytes_equal(c->bounds, troupe_bytes_of(expected)))
-        world_fail(c->w, "journal/%s: an errand has the bounds %.*s, not %s", c->id,
+        world_fail(c->w, "journal/%s: an invocation has the bounds %.*s, not %s", c->id,
                    (int)c->bounds.len, (const char *)c->bounds.data, expected);
 }
 

@@ -6,7 +6,7 @@
 #include "node/entities/rollback/savepoint.h"
 #include "node/membership/links.h"
 #include "node/tasks/tasks_impl.h"
-#include "node/workers/entity/errand.h"
+#include "node/workers/entity/invocation.h"
 #include "proto/peer_method.h"
 #include "tools/sim/wrap.h"
 
@@ -19,12 +19,12 @@ void mutant_combined_open(enum mutant mutant)
 
 /* ---- callers ---- */
 
-WRAP(bool, errands__same_caller, (const struct message *a, const struct message *b))
+WRAP(bool, invocations__same_caller, (const struct message *a, const struct message *b))
 {
     struct troupe_bytes of_a = message_relayed_behalf(a);
     if (is == MUTANT_BEHALF_SHARED && of_a.len > 0)
         return troupe_bytes_equal(of_a, message_relayed_behalf(b));
-    return __real_errands__same_caller(a, b);
+    return __real_invocations__same_caller(a, b);
 }
 
 /* ---- keys in entries ---- */
@@ -80,10 +80,10 @@ WRAP(int, savepoint_restore, (struct savepoint * s, struct troupe_ctx *ctx))
 
 /* ---- deleted entities ---- */
 
-WRAP(unsigned, errands__classes_of, (struct troupe_bytes effects))
+WRAP(unsigned, invocations__classes_of, (struct troupe_bytes effects))
 {
     unsigned ignored = is == MUTANT_IDLE_REVIVES ? EFFECT_UNCHANGED : 0;
-    return __real_errands__classes_of(effects) & ~ignored;
+    return __real_invocations__classes_of(effects) & ~ignored;
 }
 
 /* ---- tasks ---- */

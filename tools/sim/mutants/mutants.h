@@ -166,7 +166,7 @@ enum mutant {
     MUTANT_TAG_DURING_READ,       /* a change that arrives during a read is dropped */
     MUTANT_BACKFILL_STORED_ONLY,  /* a backfill ignores unsaved entities */
     MUTANT_NO_PLACEHOLDER,        /* code without an index keeps its old rows */
-    MUTANT_FIRST_TRACE,           /* all effects of an errand get its first call's trace */
+    MUTANT_FIRST_TRACE,           /* all effects of an invocation get its first call's trace */
     MUTANT_TRACE_NOT_LOADED,      /* a send loses its trace when it is loaded */
     MUTANT_ROLLBACK_KEEPS_RECORD, /* a rollback leaves the history record */
     MUTANT_DUPLICATE_RECORDED,    /* a duplicate call gets a record */
@@ -178,11 +178,11 @@ enum mutant {
     MUTANT_EVICTION_UNSTAMPED, /* an eviction does not raise the roster number */
     MUTANT_DIGEST_IGNORED,     /* a node keeps its roster number and rows after a failover */
     /* Mutants of the scripted worker, which then sees what a broken node would send. */
-    MUTANT_ERRAND_KEPT,   /* an errand that was not answered has taken effect */
-    MUTANT_ASK_NO_KEY,    /* a question that is asked again counts as a new one */
-    MUTANT_MISSED_UNTOLD, /* a subscriber is not told of events that it has missed */
-    MUTANT_KEYS_UTF16,    /* the worker orders keys by UTF-16 */
-    MUTANT_RUNS_AHEAD,    /* the worker continues after an uncertain result */
+    MUTANT_INVOCATION_KEPT, /* an invocation that was not answered has taken effect */
+    MUTANT_ASK_NO_KEY,      /* a question that is asked again counts as a new one */
+    MUTANT_MISSED_UNTOLD,   /* a subscriber is not told of events that it has missed */
+    MUTANT_KEYS_UTF16,      /* the worker orders keys by UTF-16 */
+    MUTANT_RUNS_AHEAD,      /* the worker continues after an uncertain result */
     MUTANTS,
 };
 

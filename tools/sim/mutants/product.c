@@ -5,7 +5,7 @@
 #include "node/plans/entity/planning.h"
 #include "node/runtime/runtime_impl.h"
 #include "node/topics/topics_impl.h"
-#include "node/workers/entity/errand.h"
+#include "node/workers/entity/invocation.h"
 #include "tools/sim/mutants/bases.h"
 #include "tools/sim/mutants/tasks.h"
 #include "tools/sim/records.h"
@@ -47,13 +47,13 @@ enum message_hold __wrap_mixed_judge_unfit(const struct kinds *kinds, const stru
     return is == MUTANT_UNFIT_FINAL ? HOLD_NONE : __real_mixed_judge_unfit(kinds, m);
 }
 
-void __real_errands__take_code(struct entities *es, struct worker_entity *a);
-void __wrap_errands__take_code(struct entities *es, struct worker_entity *a);
+void __real_invocations__take_code(struct entities *es, struct worker_entity *a);
+void __wrap_invocations__take_code(struct entities *es, struct worker_entity *a);
 
-void __wrap_errands__take_code(struct entities *es, struct worker_entity *a)
+void __wrap_invocations__take_code(struct entities *es, struct worker_entity *a)
 {
     bool skips = is == MUTANT_UPGRADE_SKIPPED && a->declared != NULL;
-    __real_errands__take_code(es, a);
+    __real_invocations__take_code(es, a);
     if (skips)
         a->todo &= ~(1U << WORKER_UPGRADE);
 }

@@ -1,7 +1,7 @@
 /* See traces.h. */
 #include "tools/sim/mutants/traces.h"
 
-#include "node/workers/entity/errand.h"
+#include "node/workers/entity/invocation.h"
 #include "tools/sim/wrap.h"
 
 static enum mutant is;
@@ -11,12 +11,12 @@ void mutant_traces_open(enum mutant mutant)
     is = mutant;
 }
 
-WRAP(void, errands__answered,
-     (void *entities, struct errand *r, struct errand_result *results, uint32_t n))
+WRAP(void, invocations__answered,
+     (void *entities, struct invocation *r, struct invocation_result *results, uint32_t n))
 {
     for (uint32_t i = 1; is == MUTANT_FIRST_TRACE && i < n && results[0].span.len > 0; i++)
         results[i].span = results[0].span;
-    __real_errands__answered(entities, r, results, n);
+    __real_invocations__answered(entities, r, results, n);
 }
 
 /* Only a send that is being loaded is not staged. */

@@ -22,8 +22,8 @@ static enum script_outcome start(struct script_call *c, const struct wallet_stat
     return SCRIPT_READ;
 }
 
-/* Returns SCRIPT_READ if the call can go on. After a write of the same errand, an SDK would answer
- * the read itself. */
+/* Returns SCRIPT_READ if the call can go on. After a write of the same invocation, an SDK would
+ * answer the read itself. */
 static enum script_outcome read_entry(struct script_call *c, const struct wallet_state *s)
 {
     struct wallet_request r;

@@ -24,7 +24,7 @@ enum {
     RESTART_MS = 100,
     LEAVE_MS_MAX = 500,
     HANDLER_US_MAX = 20000, /* in the slowest of stories */
-    SLOW_MS_MAX = 600,      /* of one errand, in a slow spell */
+    SLOW_MS_MAX = 600,      /* of one invocation, in a slow spell */
     LATE_MS_MAX = 9000,     /* beyond the time after which the node cancels a call */
     DECLINE_MS = 200,       /* after which a blocked worker reports */
     SPELL_MS_MAX = 8000,
@@ -45,21 +45,21 @@ struct process {
     struct member_tasks *member_tasks;
     bool gone, hangs, leaves, is_spare;
     bool hides_data; /* see struct release */
-    bool declines;   /* starts no errand until it reads `declined` */
+    bool declines;   /* starts no invocation until it reads `declined` */
     struct {
         uint64_t number, until_ns;
-    } withheld[WITHHELD_MAX]; /* the latest errands that it answers late or never */
+    } withheld[WITHHELD_MAX]; /* the latest invocations that it answers late or never */
     uint32_t withheld_n;
     bool extra;         /* is not started again: it has been replaced, or was started to help */
-    struct list asking; /* errands that wait for the answer to a question */
+    struct list asking; /* invocations that wait for the answer to a question */
 };
 
-/* A frame on its way to the node, or an errand that a worker keeps. */
+/* A frame on its way to the node, or an invocation that a worker keeps. */
 struct parcel {
     struct list link; /* in `pending`, in a run's inbox, or in a process's `asking` */
     struct process *process;
-    uint64_t number; /* of the errand */
-    bool reads;      /* the errand waits for entries */
+    uint64_t number; /* of the invocation */
+    bool reads;      /* the invocation waits for entries */
     struct worker_frame *frame;
 };
 
@@ -240,7 +240,7 @@ static const struct worker_hello *read_hello(struct world *w, const struct relea
     struct arena *arena = &w->processes->story;
     struct worker_hello *hello = arena_alloc(arena, sizeof *hello);
     INVARIANT(hello != NULL);
-    int rc = worker_hello_read(arena, write_hello(w, release), &errand_callbacks, hello, why);
+    int rc = worker_hello_read(arena, write_hello(w, release), &invocation_callbacks, hello, why);
     INVARIANT(rc == 0);
     return hello;
 }
@@ -350,7 +350,7 @@ void processes_start(struct run *run, struct runtime_config *config)
         start_process(run, false, world_while(w, RESTART_MS * WORLD_MS));
 }
 
-/* ---- errands ---- */
+/* ---- invocations ---- */
 
 enum misdeed {
     MISDEED_LATE,
@@ -362,7 +362,7 @@ enum misdeed {
     MISDEEDS
 };
 
-/* Returns MISDEEDS for an errand that goes well. */
+/* Returns MISDEEDS for an invocation that goes well. */
 static enum misdeed draw_misdeed(struct world *w)
 {
     struct processes *ps = w->processes;
@@ -383,10 +383,10 @@ static uint64_t draw_handler_ns(const struct process *p)
     return world_while(w, slow ? SLOW_MS_MAX * WORLD_MS : w->processes->handler_ns);
 }
 
-static void withhold(struct process *p, struct troupe_bytes errand, uint64_t until_ns)
+static void withhold(struct process *p, struct troupe_bytes invocation, uint64_t until_ns)
 {
     uint32_t at = p->withheld_n++ % WITHHELD_MAX;
-    p->withheld[at].number = strtoull((const char *)errand.data + 1, NULL, 10);
+    p->withheld[at].number = strtoull((const char *)invocation.data + 1, NULL, 10);
     p->withheld[at].until_ns = until_ns;
 }
 
@@ -414,8 +414,8 @@ bool processes_withhold_an_answer(const struct world *w)
 }
 
 /* Returns the worker's mistake, if any. */
-static enum misdeed run_errand(struct process *p, struct troupe_bytes errand,
-                               const struct script_answer *answer)
+static enum misdeed run_invocation(struct process *p, struct troupe_bytes invocation,
+                                   const struct script_answer *answer)
 {
     struct world *w = p->run->node->w;
     struct json_text t = {.arena = &w->processes->event};
@@ -426,18 +426,18 @@ static enum misdeed run_errand(struct process *p, struct troupe_bytes errand,
             : (enum script_fault)(1 + dice_below(&w->dice, SCRIPT_FAULTS - 1));
     uint64_t in_ns =
         misdeed == MISDEED_LATE ? world_while(w, LATE_MS_MAX * WORLD_MS) : draw_handler_ns(p);
-    enum script_message sends = script_run(w, &p->release, errand, answer, fault, &t);
+    enum script_message sends = script_run(w, &p->release, invocation, answer, fault, &t);
     bool asks = sends != SCRIPT_SENDS_DONE;
     INVARIANT(!t.is_full);
-    w->stats.errands++;
+    w->stats.invocations++;
     w->stats.questions += sends == SCRIPT_SENDS_CALL;
-    if (asks) { /* the number follows the errand's bracket */
-        struct parcel *kept = parcel_new(p, WORKER_FRAME, errand, &p->asking);
-        kept->number = strtoull((const char *)errand.data + 1, NULL, 10);
+    if (asks) { /* the number follows the invocation's bracket */
+        struct parcel *kept = parcel_new(p, WORKER_FRAME, invocation, &p->asking);
+        kept->number = strtoull((const char *)invocation.data + 1, NULL, 10);
         kept->reads = sends == SCRIPT_SENDS_READ;
     }
     if (misdeed == MISDEED_LATE || misdeed == MISDEED_NEVER)
-        withhold(p, errand, misdeed == MISDEED_LATE ? w->now_ns + in_ns : UINT64_MAX);
+        withhold(p, invocation, misdeed == MISDEED_LATE ? w->now_ns + in_ns : UINT64_MAX);
     if (misdeed == MISDEED_DIES)
         end_process(p, in_ns);
     else if (misdeed != MISDEED_NEVER)
@@ -449,12 +449,13 @@ static enum misdeed run_errand(struct process *p, struct troupe_bytes errand,
     return misdeed;
 }
 
-/* Runs a new errand. Every other late one blocks the worker, which declines the later errands. */
-static void start_errand(struct process *p, struct troupe_bytes errand)
+/* Runs a new invocation. Every other late one blocks the worker, which declines the later
+ * invocations. */
+static void start_invocation(struct process *p, struct troupe_bytes invocation)
 {
     struct arena *arena = &p->run->node->w->processes->event;
-    uint64_t number = strtoull((const char *)errand.data + 1, NULL, 10);
-    if (run_errand(p, errand, NULL) != MISDEED_LATE || number % 2 == 0)
+    uint64_t number = strtoull((const char *)invocation.data + 1, NULL, 10);
+    if (run_invocation(p, invocation, NULL) != MISDEED_LATE || number % 2 == 0)
         return;
     p->declines = true;
     say(p, WORKER_FRAME,
@@ -462,7 +463,7 @@ static void start_errand(struct process *p, struct troupe_bytes errand)
         DECLINE_MS * WORLD_MS);
 }
 
-/* Takes [number, status, reply], and goes on with the errand that has asked. */
+/* Takes [number, status, reply], and goes on with the invocation that has asked. */
 static void take_answer(struct process *p, struct troupe_bytes json)
 {
     struct json_text t = {.arena = &p->run->node->w->processes->event};
@@ -470,13 +471,13 @@ static void take_answer(struct process *p, struct troupe_bytes json)
     uint64_t number = script_parse_answer(json, &answer);
     answer.reply = answer.ok ? script_decode(t.arena, answer.reply) : troupe_bytes(NULL, 0);
     for (struct list *l = p->asking.next; l != &p->asking; l = l->next) {
-        struct parcel *errand = LIST_ENTRY(l, struct parcel, link);
-        if (errand->number == number) {
-            json_text_put(&t, (const char *)errand->frame->bytes, errand->frame->len);
-            if (errand->reads)
+        struct parcel *invocation = LIST_ENTRY(l, struct parcel, link);
+        if (invocation->number == number) {
+            json_text_put(&t, (const char *)invocation->frame->bytes, invocation->frame->len);
+            if (invocation->reads)
                 json_text_put(&t, (const char *)json.data, json.len);
-            run_errand(p, troupe_bytes(t.data, t.len), errand->reads ? NULL : &answer);
-            parcel_free(errand);
+            run_invocation(p, troupe_bytes(t.data, t.len), invocation->reads ? NULL : &answer);
+            parcel_free(invocation);
             return;
         }
     }
@@ -518,14 +519,14 @@ static void read_frame(struct process *p, struct troupe_bytes frame)
     if ((p->tasks != NULL && task_script_read(p->tasks, frame)) ||
         (p->member_tasks != NULL && member_tasks_read(p->member_tasks, frame)))
         return;
-    bool errands = worker_frame_is(frame, "do", &list);
-    if (errands || worker_frame_is(frame, "answer", &list)) {
+    bool invocations = worker_frame_is(frame, "do", &list);
+    if (invocations || worker_frame_is(frame, "answer", &list)) {
         struct json_scan s = json_scan(list);
         for (json_scan_enter(&s, '['); json_scan_next(&s, ']') && json_scan_value(&s, &item);) {
-            if (!errands)
+            if (!invocations)
                 take_answer(p, item);
             else if (!p->declines)
-                start_errand(p, item);
+                start_invocation(p, item);
         }
     } else if (worker_frame_is(frame, "declined", &list)) {
         p->declines = false;

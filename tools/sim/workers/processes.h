@@ -1,5 +1,5 @@
 /* Worker processes. In a story with GROUP_WORKERS, the simulator's own kinds run in scripted
- * workers (script.h), and the nodes reach them by the real protocol and the real errand code.
+ * workers (script.h), and the nodes reach them by the real protocol and the real invocation code.
  * Gigbook's kinds stay in C, and so do slates in a story with GROUP_TRAPS.
  *
  * Each run of a node has up to PROCESSES_MAX workers, which this file starts and restarts as the

@@ -236,7 +236,7 @@ void script_hello(struct json_text *t, const struct release *release, unsigned o
                                           release->edition, release->member_version));
 }
 
-/* ---- reading an errand ---- */
+/* ---- reading an invocation ---- */
 
 static struct troupe_bytes next_value(struct json_scan *s)
 {
@@ -332,9 +332,9 @@ static const struct script_kind *find_kind(const char *name)
     return k;
 }
 
-/* ---- running an errand ---- */
+/* ---- running an invocation ---- */
 
-struct errand_run {
+struct invocation_run {
     const struct script_kind *kind;
     struct troupe_bytes state; /* decoded, after the calls so far */
     const char *complaint;     /* stays in all later states; NULL: there is none */
@@ -350,7 +350,7 @@ struct errand_run {
 };
 
 /* Replaces a caller that is the index of an earlier call by the caller of that call. */
-static void resolve_caller(struct errand_run *r, struct script_call *c)
+static void resolve_caller(struct invocation_run *r, struct script_call *c)
 {
     struct json_scan s = json_scan(c->caller);
     uint64_t earlier;
@@ -368,7 +368,7 @@ static void put_bytes(struct json_text *t, struct troupe_bytes bytes)
     json_text_put(t, (const char *)bytes.data, bytes.len);
 }
 
-static void put_state(struct errand_run *r, const struct script_call *c)
+static void put_state(struct invocation_run *r, const struct script_call *c)
 {
     struct json_text *t = &r->results;
     if (r->complaint != NULL) {
@@ -400,7 +400,7 @@ static bool next_joins(struct json_scan calls)
 }
 
 /* Returns whether the next call's caller has an earlier call that waits for inherited roles. */
-static bool next_would_overtake(const struct errand_run *r, struct json_scan calls)
+static bool next_would_overtake(const struct invocation_run *r, struct json_scan calls)
 {
     struct troupe_bytes call;
     if (r->kind->def->policy == NULL || !json_scan_value(&calls, &call))
@@ -417,7 +417,7 @@ static bool next_would_overtake(const struct errand_run *r, struct json_scan cal
 }
 
 /* Returns whether the node will use the next call's result after this one. */
-static bool is_certain(struct errand_run *r, const struct script_call *c,
+static bool is_certain(struct invocation_run *r, const struct script_call *c,
                        enum script_outcome outcome)
 {
     if (!r->has_room || c->w->mutant == MUTANT_RUNS_AHEAD)
@@ -429,7 +429,7 @@ static bool is_certain(struct errand_run *r, const struct script_call *c,
            script_room_take(&r->room, troupe_bytes(c->effects.data, c->effects.len));
 }
 
-static void put_result(struct errand_run *r, struct script_call *c, enum script_outcome outcome,
+static void put_result(struct invocation_run *r, struct script_call *c, enum script_outcome outcome,
                        enum script_fault fault)
 {
     static const char *const keeps[] = {"[\"read\",", "[\"volatile\",", "[\"soon\",",
@@ -493,7 +493,7 @@ static void put_result(struct errand_run *r, struct script_call *c, enum script_
     json_text_put_literal(t, "]");
 }
 
-static void put_note(struct errand_run *r, const struct script_call *c)
+static void put_note(struct invocation_run *r, const struct script_call *c)
 {
     if (c->span[0] != '\0')
         json_text_put_literal(&r->notes,
@@ -501,7 +501,8 @@ static void put_note(struct errand_run *r, const struct script_call *c)
                                            r->notes.len == 0 ? "],[" : ",", c->index, c->span));
 }
 
-static void begin_errand(struct errand_run *r, struct arena *arena, struct troupe_bytes state)
+static void begin_invocation(struct invocation_run *r, struct arena *arena,
+                             struct troupe_bytes state)
 {
     struct troupe_bytes complaint = script_complaint(state);
     r->results.arena = r->notes.arena = arena;
@@ -511,16 +512,16 @@ static void begin_errand(struct errand_run *r, struct arena *arena, struct troup
 }
 
 enum script_message script_run(struct world *w, const struct release *release,
-                               struct troupe_bytes errand, const struct script_answer *answer,
+                               struct troupe_bytes invocation, const struct script_answer *answer,
                                enum script_fault fault, struct json_text *t)
 {
     struct arena *arena = t->arena;
-    struct json_scan s = enter(errand, '[');
+    struct json_scan s = enter(invocation, '[');
     uint64_t number = next_number(&s);
     const char *kind = unquote(arena, next_value(&s));
-    struct errand_run r = {.kind = find_kind(kind)};
+    struct invocation_run r = {.kind = find_kind(kind)};
     const char *id = unquote(arena, next_value(&s));
-    begin_errand(&r, arena, next_value(&s));
+    begin_invocation(&r, arena, next_value(&s));
     uint64_t version = next_number(&s);
     bool again = troupe_bytes_equal(next_value(&s), troupe_bytes_of("true"));
     struct json_scan calls = enter(next_value(&s), '[');
@@ -530,10 +531,10 @@ enum script_message script_run(struct world *w, const struct release *release,
     r.has_room = has_more && json_scan_next(&s, ']') && json_scan_value(&s, &room);
     if (r.has_room) {
         r.room = script_room_read(room);
-        json_scan_next(&s, ']'); /* the answers to reads follow the errand */
+        json_scan_next(&s, ']'); /* the answers to reads follow the invocation */
     }
     bool has_asked =
-        answer != NULL; /* a later read would run the errand again without the answer */
+        answer != NULL; /* a later read would run the invocation again without the answer */
     struct troupe_bytes call;
     bool ran_all = true;
     for (bool more = json_scan_next(&calls, ']'); more && json_scan_value(&calls, &call);
@@ -544,7 +545,7 @@ enum script_message script_run(struct world *w, const struct release *release,
                                 .kind = kind,
                                 .id = id,
                                 .version = version,
-                                .errand = number,
+                                .invocation = number,
                                 .again = again,
                                 .state = r.state,
                                 .answer = answer,
@@ -558,7 +559,7 @@ enum script_message script_run(struct world *w, const struct release *release,
         more = json_scan_next(&calls, ']') && fault != SCRIPT_FEWER;
         r.next_joins = more && next_joins(calls);
         c.near_batch = r.near_batch |= r.next_joins;
-        if (again && w->mutant == MUTANT_ERRAND_KEPT && r.kind->def == script_kinds[0].def)
+        if (again && w->mutant == MUTANT_INVOCATION_KEPT && r.kind->def == script_kinds[0].def)
             r.kind->run(&c); /* the run that was not answered has left its change */
         enum script_outcome outcome =
             r.kind->def->policy != NULL ? script_run_with_policy(r.kind, &c) : r.kind->run(&c);

@@ -1,5 +1,5 @@
-/* The scripted worker's side of docs/reference/worker-protocol.md: it runs the calls of an errand,
- * as an SDK does.
+/* The scripted worker's side of docs/reference/worker-protocol.md: it runs the calls of an
+ * invocation, as an SDK does.
  *
  * The workloads use C structs as payloads and states, and workers take JSON. So a payload travels
  * as a JSON string of hexadecimal digits, and a state as {"bytes": such a string}.
@@ -39,14 +39,15 @@ struct script_answer {
     struct troupe_bytes reply;
 };
 
-/* A call of an errand. All bytes are decoded, and live in `arena` until the errand is answered.
+/* A call of an invocation. All bytes are decoded, and live in `arena` until the invocation is
+ * answered.
  */
 struct script_call {
     struct world *w;
     struct arena *arena;
     const struct release *release; /* the code of the worker */
     const char *kind, *id;
-    uint64_t version;                  /* of the state that came with the errand */
+    uint64_t version;                  /* of the state that came with the invocation */
     int type;                          /* enum worker_type; WORKER_TYPES_N for a method */
     size_t method;                     /* the index in the kind */
     const char *name;                  /* of the method, timer, reminder or topic */
@@ -54,25 +55,25 @@ struct script_call {
     struct troupe_bytes extra;         /* as JSON */
     struct troupe_bytes caller;        /* as JSON; empty if the caller is anonymous */
     uint64_t now_ms, random;
-    uint64_t missed;   /* of an event; TROUPE_MISSED_SOME: unknown */
-    const char *text;  /* of `sent`, and of SCRIPT_REFUSED: the reason */
-    const char *cause; /* of SCRIPT_REFUSED, as JSON; or NULL */
-    uint64_t errand;   /* the errand's number at its node */
-    bool again;        /* as an SDK computes it */
-    bool is_message;   /* the call is a durable message */
-    bool near_batch;   /* the errand offers a batch up to the next call, so the call may repeat */
+    uint64_t missed;     /* of an event; TROUPE_MISSED_SOME: unknown */
+    const char *text;    /* of `sent`, and of SCRIPT_REFUSED: the reason */
+    const char *cause;   /* of SCRIPT_REFUSED, as JSON; or NULL */
+    uint64_t invocation; /* the invocation's number at its node */
+    bool again;          /* as an SDK computes it */
+    bool is_message;     /* the call is a durable message */
+    bool near_batch; /* the invocation offers a batch up to the next call, so the call may repeat */
 
     struct troupe_bytes state; /* empty for a new entity. The handler replaces it to change it */
     struct troupe_bytes reply;
     char span[TRACE_BYTES];   /* the handler's own; "": none */
     const char *passed_roles; /* for `ask` and `also`, as JSON; or NULL */
 
-    struct troupe_bytes bounds; /* of the logs before the errand, as JSON */
+    struct troupe_bytes bounds; /* of the logs before the invocation, as JSON */
     const void *writes; /* belongs to the handler; a successful call passes it on to the next */
 
     /* For script.c. */
     const char *complaint;
-    uint32_t index; /* among the calls of the errand */
+    uint32_t index; /* among the calls of the invocation */
     bool has_also, waits_for_read, asks_roles, asks_rows;
     struct json_text effects, question;
     const struct script_answer *answer; /* NULL: the question has not been asked yet */
@@ -103,7 +104,8 @@ void script_reply(struct script_call *c, const void *reply, size_t bytes);
 /* Adds an effect, given as JSON. */
 void script_effect(struct script_call *c, const char *format, ...)
     __attribute__((format(printf, 2, 3)));
-/* Adds a call to the transaction, before any other effect. The errand then ends with this call. */
+/* Adds a call to the transaction, before any other effect. The invocation then ends with this call.
+ */
 void script_also(struct script_call *c, const char *kind, const char *id, const char *method,
                  const char *request_json);
 /* Returns the bytes as a JSON string, for script_effect. */
@@ -113,7 +115,7 @@ const char *script_json(struct script_call *c, const void *data, size_t bytes);
 bool script_ask(struct script_call *c, const char *kind, const char *id, const char *method,
                 struct troupe_bytes request, uint32_t timeout_ms);
 /* Reads a collection; `query` is the request from the name on. Returns false at first: the handler
- * returns SCRIPT_WAITS, and the whole errand is run again. The reply is JSON. */
+ * returns SCRIPT_WAITS, and the whole invocation is run again. The reply is JSON. */
 bool script_read(struct script_call *c, const char *query, struct script_answer *answer);
 /* Reports a broken promise. Returns the outcome by which the report is saved. */
 enum script_outcome script_complain(struct script_call *c, const char *format, ...)
@@ -121,7 +123,7 @@ enum script_outcome script_complain(struct script_call *c, const char *format, .
 
 /* ---- for the worker process ---- */
 
-/* How the worker spoils its answer to an errand. */
+/* How the worker spoils its answer to an invocation. */
 enum script_fault {
     SCRIPT_WELL,
     SCRIPT_FEWER,      /* leaves out the results behind the first */
@@ -139,11 +141,11 @@ void script_hello(struct json_text *t, const struct release *release, unsigned o
 
 enum script_message { SCRIPT_SENDS_DONE, SCRIPT_SENDS_CALL, SCRIPT_SENDS_READ };
 
-/* Runs an errand, and writes the message that the worker sends next. A `call` or `read` bears the
- * errand's number, and the errand is to be run again: with `answer` after a call, and with the
- * answer's JSON appended to `errand` after a read. */
+/* Runs an invocation, and writes the message that the worker sends next. A `call` or `read` bears
+ * the invocation's number, and the invocation is to be run again: with `answer` after a call, and
+ * with the answer's JSON appended to `invocation` after a read. */
 enum script_message script_run(struct world *w, const struct release *release,
-                               struct troupe_bytes errand, const struct script_answer *answer,
+                               struct troupe_bytes invocation, const struct script_answer *answer,
                                enum script_fault fault, struct json_text *t);
 
 /* ---- the encoding ---- */

@@ -8,7 +8,7 @@ from __future__ import annotations
 
 from time import perf_counter
 
-from .frames import ErrandCall
+from .frames import InvocationCall
 from .room import Room
 from .turn import SURELY_FITS, Turn
 
@@ -28,7 +28,7 @@ _UNBATCHED_EFFECTS = tuple(
 )
 
 
-def has_batches(calls: list[ErrandCall]) -> bool:
+def has_batches(calls: list[InvocationCall]) -> bool:
     """Tell whether the node offers a batch among these calls."""
     for call in calls:  # noqa: SIM110  # a generator would cost more for each call
         if call.extra and call.joins:
@@ -37,9 +37,9 @@ def has_batches(calls: list[ErrandCall]) -> bool:
 
 
 class Batches:
-    """The batches of one errand."""
+    """The batches of one invocation."""
 
-    def __init__(self, turn: Turn, calls: list[ErrandCall], room: Room | None) -> None:
+    def __init__(self, turn: Turn, calls: list[InvocationCall], room: Room | None) -> None:
         """Prepare to run these calls."""
         self._turn = turn
         self._calls = calls
@@ -71,7 +71,7 @@ class Batches:
         joins = turn.method.suits_batches and self._joins(index + 1)
         batched = turn.end_batched(reply) if joins else None
         if batched and self._room and not self._room.take(turn.effects):
-            batched = None  # the errand ends here, so the result needs the state
+            batched = None  # the invocation ends here, so the result needs the state
         result = batched or turn.end(reply)
         if not turn.ends:
             self._is_open = batched is not None

@@ -1,8 +1,8 @@
-"""Gives the errands that wait behind a blocking method back to the node.
+"""Gives the invocations that wait behind a blocking method back to the node.
 
-The main thread starts errands, and the watchdog's thread declines them. No errand may be both started
-and declined, because it would run twice. Each thread therefore writes its own variable before it
-reads the other's, so the main thread needs the lock only while errands are declined.
+The main thread starts invocations, and the watchdog's thread declines them. No invocation may be
+both started and declined, because it would run twice. Each thread therefore writes its own variable
+before it reads the other's, so the main thread needs the lock only while invocations are declined.
 """
 
 from __future__ import annotations
@@ -11,17 +11,17 @@ from threading import Lock
 
 
 class Starts:
-    """Decides which errands may start."""
+    """Decides which invocations may start."""
 
     def __init__(self) -> None:
-        """Let all errands start."""
+        """Let all invocations start."""
         self._started = 0  # the highest number that has come up
         self._declines = 0  # `decline` messages that the node has not confirmed
         self._declined_after = 0
         self._lock = Lock()
 
     def admit(self, number: int) -> bool:
-        """Tell whether an errand may start now. It can then no longer be declined."""
+        """Tell whether an invocation may start now. It can then no longer be declined."""
         if number > self._started:  # noqa: PLR1730  # faster than max()
             self._started = number
         if not self._declines:
@@ -30,14 +30,14 @@ class Starts:
             return number <= self._declined_after
 
     def is_declined(self, number: int) -> bool:
-        """Tell whether an errand is declined already."""
+        """Tell whether an invocation is declined already."""
         if not self._declines:
             return False
         with self._lock:
             return number > self._declined_after
 
     def decline(self) -> int:
-        """Decline the errands after the returned number."""
+        """Decline the invocations after the returned number."""
         with self._lock:
             self._declines += 1
             if self._declines == 1:
@@ -45,6 +45,6 @@ class Starts:
             return self._declined_after
 
     def confirm(self) -> None:
-        """Count the node's response to a decline. After the last one, errands start again."""
+        """Count the node's response to a decline. After the last one, invocations start again."""
         with self._lock:
             self._declines -= 1

@@ -27,7 +27,7 @@ from .ended import NO_MORE_EFFECTS, refuse_late_write
 from .entries.turn import EntriesTurn
 from .errors import BadTime, BadValue, Refused
 from .faults import caller
-from .frames import local_errand
+from .frames import local_invocation
 from .history import KeptHistory
 from .indexes.api import Index
 from .kinds import Kind, Options, known, snake
@@ -190,15 +190,15 @@ class Entity(metaclass=EntityType):
     def __troupe_be__(self, id: str, fields: dict[str, Any], has_entries: bool = False) -> None:
         """Become an entity with these fields, to which nobody listens."""
         kind = kind_of(type(self))
-        errand = local_errand(kind.name, id, round(time.time() * 1000))
+        invocation = local_invocation(kind.name, id, round(time.time() * 1000))
         self.__dict__ = fields
         if has_entries:
-            self._turn = EntriesTurn(None).open(kind, errand, _NOBODY)
+            self._turn = EntriesTurn(None).open(kind, invocation, _NOBODY)
             self._turn.entity = self
         else:
-            self._turn = Turn().open(kind, errand, _NOBODY)
+            self._turn = Turn().open(kind, invocation, _NOBODY)
         self._turn.effects = []
-        (self._turn.call,) = errand.calls
+        (self._turn.call,) = invocation.calls
 
     def __repr__(self) -> str:
         """Return the class and the fields."""

@@ -3,8 +3,8 @@
 No other module knows a frame's positions or keys. Trailing elements that the node omits get
 defaults, and those that a newer node adds are ignored.
 
-Errands and their calls are on the path of every call. They have no ``__init__``, which would cost
-more than the rest of their decoding, and their optional keys are looked up on demand.
+Invocations and their calls are on the path of every call. They have no ``__init__``, which would
+cost more than the rest of their decoding, and their optional keys are looked up on demand.
 
 Python refuses an integer of thousands of digits, which is valid JSON. Only the calls, attempts and
 answers that contain one are refused. The rest of the frame is served.
@@ -73,11 +73,11 @@ def cause_of(told: _Object | None) -> Cause | None:
     )
 
 
-# ---- errands ----
+# ---- invocations ----
 
 
-class ErrandCall:
-    """One call of an errand."""
+class InvocationCall:
+    """One call of an invocation."""
 
     __slots__ = ("extra", "name", "now_ms", "origin", "random", "request", "type")
     type: str
@@ -175,9 +175,9 @@ class ErrandCall:
         """The entity that has made the call."""
         return (self.extra or _NOTHING).get("sender")
 
-    def retyped(self, type: str) -> ErrandCall:
+    def retyped(self, type: str) -> InvocationCall:
         """Return a copy with another type, and without a caller."""
-        c = ErrandCall()
+        c = InvocationCall()
         c.type, c.name, c.request, c.origin = type, self.name, self.request, None
         c.now_ms, c.random, c.extra = self.now_ms, self.random, self.extra
         return c
@@ -240,7 +240,7 @@ class Bounds(NamedTuple):
     next: int = 1
 
 
-class Errand:
+class Invocation:
     """An entity's state and its next calls."""
 
     __slots__ = ("again", "calls", "id", "kind", "logs", "number", "room", "state", "state_version")
@@ -249,17 +249,17 @@ class Errand:
     id: str
     state: Any  # None for a new entity
     state_version: int
-    again: bool  # this node is repeating the errand
-    calls: list[ErrandCall]
+    again: bool  # this node is repeating the invocation
+    calls: list[InvocationCall]
     logs: Mapping[str, Bounds] | None  # None: the entity has no entries
     room: dict[str, Any] | None  # for room.py; None for one call
 
 
-def errands_of(body: list[list[Any]]) -> list[Errand]:
+def invocations_of(body: list[list[Any]]) -> list[Invocation]:
     """Decode the elements of ``do``, whose lists of calls it takes over."""
-    errands: list[Errand] = []
+    invocations: list[Invocation] = []
     for elements in body:
-        e = Errand()
+        e = Invocation()
         if len(elements) == 7:
             e.number, e.kind, e.id, e.state, e.state_version, e.again, calls = elements
             e.logs = e.room = None
@@ -269,7 +269,7 @@ def errands_of(body: list[list[Any]]) -> list[Errand]:
             e.room = elements[8] if len(elements) > 8 else None
         e.calls, i = calls, 0
         for call in calls:  # in place, which saves a list
-            c = calls[i] = ErrandCall()
+            c = calls[i] = InvocationCall()
             i += 1  # noqa: SIM113  # `enumerate` would cost more
             if len(call) == 6:
                 c.type, c.name, c.request, c.now_ms, c.random, c.extra = call
@@ -277,17 +277,17 @@ def errands_of(body: list[list[Any]]) -> list[Errand]:
             else:
                 c.type, c.name, c.request, c.now_ms, c.random, c.extra, origin = call[:7]
                 c.origin = calls[origin].origin if type(origin) is int else origin
-        errands.append(e)
-    return errands
+        invocations.append(e)
+    return invocations
 
 
 def _logs_of(logs: _Object | None) -> dict[str, Bounds] | None:
     return None if logs is None else {name: Bounds(*log[:2]) for name, log in logs.items()}
 
 
-def local_errand(kind: str, id: str, now_ms: int) -> Errand:
-    """Return an errand of one nameless call, for an entity that no node runs."""
-    return errands_of([[0, kind, id, None, 0, False, [["call", "", None, now_ms, 1, None]]]])[0]
+def local_invocation(kind: str, id: str, now_ms: int) -> Invocation:
+    """Return an invocation of one nameless call, for an entity that no node runs."""
+    return invocations_of([[0, kind, id, None, 0, False, [["call", "", None, now_ms, 1, None]]]])[0]
 
 
 # ---- answers ----
@@ -412,10 +412,10 @@ def task_end_of(request: _Object, cause: Cause | None = None) -> TaskEnd:
 
 
 class Do:
-    """Errands to run."""
+    """Invocations to run."""
 
-    __slots__ = ("errands",)
-    errands: list[Errand]
+    __slots__ = ("invocations",)
+    invocations: list[Invocation]
 
 
 class Answers(NamedTuple):
@@ -437,7 +437,7 @@ class Saved(NamedTuple):
 
 
 class Cancel(NamedTuple):
-    """Errands or attempts whose results the node will ignore."""
+    """Invocations or attempts whose results the node will ignore."""
 
     numbers: list[int]
 
@@ -496,7 +496,7 @@ class Ping:
 
 
 class Declined:
-    """The node has taken back the errands that the worker has declined."""
+    """The node has taken back the invocations that the worker has declined."""
 
 
 class Leave:
@@ -560,7 +560,7 @@ def message_of(frame: _Object) -> Message:
     """Return the message of a parsed frame."""
     if "do" in frame:
         do = Do()
-        do.errands = errands_of(frame["do"])
+        do.invocations = invocations_of(frame["do"])
         return do
     for name, body in frame.items():
         if name in _DECODERS:
@@ -585,9 +585,9 @@ def _salvage(frame: _Object) -> Message:
     """Return a message in which whatever contains an unreadable integer is marked."""
     message = message_of(frame)
     if isinstance(message, Do):
-        for errand in message.errands:
-            in_state = _has_gap(errand.state)
-            for call in errand.calls:
+        for invocation in message.invocations:
+            in_state = _has_gap(invocation.state)
+            for call in invocation.calls:
                 if in_state or _has_gap([call.request, call.extra, call.origin]):
                     call.type = UNREADABLE
     elif isinstance(message, Runs):
@@ -622,9 +622,9 @@ class Result(NamedTuple):
 
 
 class Done(NamedTuple):
-    """The response to an errand."""
+    """The response to an invocation."""
 
-    errand: int
+    invocation: int
     results: list[Result]
 
 
@@ -641,4 +641,4 @@ def _result_of(elements: list[Any]) -> Result:
 def done_of(text: str) -> list[Done]:
     """Decode a worker's frame if it is ``done``. Returns an empty list for any other."""
     body: list[Any] = read(text)["done"] if text.startswith('{"done"') else []
-    return [Done(errand, list(map(_result_of, results))) for errand, results, *_ in body]
+    return [Done(invocation, list(map(_result_of, results))) for invocation, results, *_ in body]

@@ -18,7 +18,7 @@ from .decorators import terms_of
 from .entries.declared import is_entry_upgrader
 from .faults import Mistake, short
 from .fields import WATCHERS, Fields, warnings_of
-from .frames import ErrandCall, FailedSend
+from .frames import FailedSend, InvocationCall
 from .history import find_history
 from .indexes.api import Index
 from .indexes.declared import check_index_placement, find_indexes
@@ -307,7 +307,7 @@ class Kind:
     def _checker(self) -> Method:
         return checker_of(self)
 
-    def find(self, call: ErrandCall) -> tuple[Method | None, Any]:
+    def find(self, call: InvocationCall) -> tuple[Method | None, Any]:
         """Return the method and the request for a call."""
         reason, name, request = call.type, call.name, call.request
         if reason == "call":

@@ -19,7 +19,7 @@ from .observing.current import current_attempt, current_turn
 from .values.jsontext import write, write_line
 
 if TYPE_CHECKING:
-    from .frames import ErrandCall
+    from .frames import InvocationCall
     from .tasks.attempt import Attempt
     from .turn import Turn
 
@@ -30,7 +30,7 @@ _Trace: TypeAlias = (
 
 class _Call(NamedTuple):
     turn: Turn
-    call: ErrandCall
+    call: InvocationCall
 
     @property
     def is_over(self) -> bool:
@@ -41,7 +41,7 @@ class Speaker(NamedTuple):
     """Logs for one call or attempt."""
 
     node: Connection
-    number: int  # of the errand or attempt
+    number: int  # of the invocation or attempt
     context: str  # the last element of its lines
     run: _Call | Attempt
 
@@ -96,7 +96,9 @@ class NodeLog(logging.Handler):
             return None
         if turn := current_turn():
             context = write_context(turn.info)
-            return Speaker(self._connection, turn.errand.number, context, _Call(turn, turn.call))
+            return Speaker(
+                self._connection, turn.invocation.number, context, _Call(turn, turn.call)
+            )
         attempt = current_attempt.get()
         return attempt.speaker() if attempt else None
 

@@ -72,7 +72,7 @@ class Program:
         self._is_interruptible = False
 
     def leave(self, number: int) -> None:
-        """End when all errands and attempts are done; with a second signal, at once."""
+        """End when all invocations and attempts are done; with a second signal, at once."""
         signal.signal(number, signal.SIG_DFL)
         self._leaves = True
         if self._is_interruptible:

@@ -1,6 +1,6 @@
 """Judges whether the node will certainly accept a call's effects.
 
-If not, the errand ends after that call, so that a refusal makes no other call run again
+If not, the invocation ends after that call, so that a refusal makes no other call run again
 (docs/reference/worker-protocol.md#room). Doubt costs only a round trip. So sizes are those of whole
 effects, and a name with a Unicode escape is uncertain.
 """
@@ -31,12 +31,12 @@ def _size(text: str) -> int:
 
 
 class Room:
-    """The remaining room of an errand."""
+    """The remaining room of an invocation."""
 
     __slots__ = ("_left", "is_used_up", "small")
 
     def __init__(self, amounts: dict[str, Any]) -> None:
-        """Take over the amounts of the errand, and change them."""
+        """Take over the amounts of the invocation, and change them."""
         self._left = amounts
         self.small: int = amounts["state"] // 4  # a result of so many characters fits
         self.is_used_up = False  # the node might refuse the last call

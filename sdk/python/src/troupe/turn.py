@@ -32,7 +32,7 @@ from .errors import (
 )
 from .faults import TookTooLong, log_fault, one_line
 from .fields import WATCHERS, take_hidden
-from .frames import UNREADABLE, WHY, Errand, ErrandCall, local_errand
+from .frames import UNREADABLE, WHY, Invocation, InvocationCall, local_invocation
 from .indexes.rows import write_rows
 from .kinds import Kind
 from .late import Work, check_work
@@ -72,8 +72,8 @@ _USED: Any = object()  # in place of a state that an entity has taken over
 _REFUSED: Any = object()  # in place of a state from outside that the class does not take
 _NOTHING: dict[str, Any] = {}
 _UNOBSERVED = nullcontext()
-_OVER = "over"  # replaces the type of the last call when an errand of several calls has ended
-_NO_CALL = local_errand("", "", 0).calls[0]  # of a turn in which none has begun
+_OVER = "over"  # replaces the type of the last call when an invocation of several calls has ended
+_NO_CALL = local_invocation("", "", 0).calls[0]  # of a turn in which none has begun
 
 
 def _quickly(text: Callable[[Any], str | None], value: Any) -> str | None:
@@ -111,12 +111,14 @@ class Host:
     ask: Ask
     layers: tuple[Layer, ...] = ()
     observes: bool = False  # there is middleware or a tracer provider
-    cancelled: set[int] = field(default_factory=set[int])  # errands that are still unwinding
-    is_ending: Callable[[], bool] = lambda: False  # the end of the loop has cancelled all errands
+    cancelled: set[int] = field(default_factory=set[int])  # invocations that are still unwinding
+    is_ending: Callable[[], bool] = lambda: (
+        False
+    )  # the end of the loop has cancelled all invocations
 
 
 class Turn:
-    """The calls of one errand, one after the other."""
+    """The calls of one invocation, one after the other."""
 
     __slots__ = (
         "_before",
@@ -133,9 +135,9 @@ class Turn:
         "effects",
         "ends",
         "entity",
-        "errand",
         "has_several",
         "host",
+        "invocation",
         "kind",
         "made",
         "method",
@@ -147,10 +149,10 @@ class Turn:
         "started",
     )
 
-    def open(self, kind: Kind, errand: Errand, host: Host) -> Turn:
-        """Begin an errand, and return the turn. An ``__init__`` would cost more for each call."""
+    def open(self, kind: Kind, invocation: Invocation, host: Host) -> Turn:
+        """Begin an invocation, and return the turn. An ``__init__`` would cost more per call."""
         self.kind = kind
-        self.errand = errand
+        self.invocation = invocation
         self.host = host
         self.entity: Any = None  # None: has to be made of the state
         self.made: Any = None  # the entity that was loaded last
@@ -163,13 +165,13 @@ class Turn:
         self.questions: int  # so many the call has asked other entities; only async methods do
         self.shared_hook = ""  # "view" or "index" while that runs; its result is for all callers
         self.started: list[Work] | None = None  # by the call; see late.py
-        self._state: Any = errand.state
+        self._state: Any = invocation.state
         self._others: dict[str, Any] | None = None  # of the state: what the class has no field for
         self._violations: dict[str, str]  # see Fields.violations; set if there are constraints
         self._loaded: dict[str, Any]  # the fields as they were loaded; set if a call may follow
         self._defaults: str | None = None  # the state before the call, if the entity has none
         self._saved = ""  # the result of the last good call, which has the state after it
-        self.has_several = len(errand.calls) > 1
+        self.has_several = len(invocation.calls) > 1
         if self.has_several:
             self._first = dumps(self._state)  # for the others, if the first one does not end well
             self._ended: Turn | None = None  # the turn of earlier ones
@@ -178,12 +180,12 @@ class Turn:
     @property
     def id(self) -> str:
         """The entity's id."""
-        return self.errand.id
+        return self.invocation.id
 
     @property
     def again(self) -> bool:
         """Whether some worker may have run the current call before."""
-        return self.errand.again or self.current().again
+        return self.invocation.again or self.current().again
 
     @property
     def identity(self) -> str:
@@ -197,10 +199,10 @@ class Turn:
         return self.call.type == _OVER
 
     def is_cancelled(self) -> bool:
-        """Tell whether the node, or the end of the connection or loop, has cancelled the errand."""
-        return self.errand.number in self.host.cancelled or self.host.is_ending()
+        """Tell whether the node, or the end of the connection or loop, has cancelled the turn."""
+        return self.invocation.number in self.host.cancelled or self.host.is_ending()
 
-    def current(self) -> ErrandCall:
+    def current(self) -> InvocationCall:
         """Return the current call. Raises RuntimeError if the turn has ended."""
         if self.call.type == _OVER:
             raise RuntimeError(
@@ -230,7 +232,7 @@ class Turn:
             del others[WATCHERS]
         self._others = others or None
 
-    def begin(self, call: ErrandCall, method: Method | None, request: Any) -> Any:
+    def begin(self, call: InvocationCall, method: Method | None, request: Any) -> Any:
         """Run a method for a call, and return what it returns. Of an async one it is awaitable."""
         self.call = call
         self.effects: list[str] = []
@@ -272,7 +274,7 @@ class Turn:
             return observation.info
         c = self.call
         name = _HOOKS.get(c.type) or c.name.partition(" ")[0] or c.type
-        again = self.errand.again or c.again
+        again = self.invocation.again or c.again
         return CallInfo(
             self.kind.name, self.id, name, c.via, c.request, c.caller, c.sender, c.trace, again
         )
@@ -316,14 +318,14 @@ class Turn:
             self._annotate()
             self.observation = None
 
-    def preload(self, call: ErrandCall) -> None:
+    def preload(self, call: InvocationCall) -> None:
         """Load the entity before ``begin``, so that the method can be timed alone."""
         self.call = call
         if self.entity is None:
             self._load()
 
     def _load(self) -> Any:
-        """Make the entity of the state: that of the errand first, then what is saved."""
+        """Make the entity of the state: that of the invocation first, then what is saved."""
         state = self._state
         if state is _USED:
             state = read(self._saved)[2] if self._saved else loads(self._first)
@@ -376,7 +378,7 @@ class Turn:
         if self.made is not None:
             if self._ended is None:
                 self._ended = Turn().open(
-                    self.kind, local_errand(self.kind.name, self.id, 0), self.host
+                    self.kind, local_invocation(self.kind.name, self.id, 0), self.host
                 )
                 self._ended.call, self._ended.effects = self.call, []
                 self._ended.close()
@@ -385,7 +387,7 @@ class Turn:
         self.made = entity
 
     def retire(self) -> None:
-        """Tie the entity to the call that has ended, in an errand of several calls.
+        """Tie the entity to the call that has ended, in an invocation of several calls.
 
         The next call gets a new object. Code that this call left running keeps its own caller and
         key, and cannot add effects to the next call.
@@ -396,7 +398,7 @@ class Turn:
             seal(entity)
 
     def close(self) -> None:
-        """End an errand whose calls shared an entity, so that no call is known as the current one."""
+        """End an invocation whose calls shared an entity, so that none is the current call."""
         self.call = self.call.retyped(_OVER)
 
     def end(self, reply: Any) -> str:
@@ -497,7 +499,9 @@ class Turn:
 
     def _rows_if_new(self) -> str:
         """Return the rows for a result without a state, if that result could create the entity."""
-        is_new = self._saved.startswith('["delete"') if self._saved else self.errand.state is None
+        is_new = (
+            self._saved.startswith('["delete"') if self._saved else self.invocation.state is None
+        )
         return self._rows("null") if is_new else ""
 
     def _rows_of_read(self) -> str:
@@ -588,7 +592,7 @@ class Turn:
                 "the change would be lost: use another decorator, such as @durable, or change a copy"
             )
 
-    def run(self, call: ErrandCall) -> str:
+    def run(self, call: InvocationCall) -> str:
         """Run a call that does not wait, of whatever type, and return its result."""
         self.call, reason = call, call.type
         if reason not in PREPARES:
@@ -628,7 +632,7 @@ class Turn:
 
     # ---- calls that prepare an entity ----
 
-    def start(self, call: ErrandCall) -> str:
+    def start(self, call: InvocationCall) -> str:
         """Run ``on_start``, whose changes are in memory only."""
         self.call = call
         self.effects = []
@@ -646,7 +650,7 @@ class Turn:
             return f'["read",null,null,[{",".join(self.effects)}]{self._rows_if_new()}]'
         return self._prepared(after)
 
-    def index(self, call: ErrandCall) -> str:
+    def index(self, call: InvocationCall) -> str:
         """Compute the index rows, without ``on_start``."""
         self.call = call
         self.effects = []
@@ -655,7 +659,7 @@ class Turn:
             state = read(self._saved)[2] if self._saved else loads(self._first)
         return f'["read",null,null,[]{self._rows(write(state))}]'
 
-    def view(self, call: ErrandCall) -> str:
+    def view(self, call: InvocationCall) -> str:
         """Compute the view again, because the code has changed."""
         self.call = call
         self.effects = []
@@ -665,13 +669,15 @@ class Turn:
         self.entity = None
         return f'["read",null,null,[{effect}]]'
 
-    def upgrade(self, call: ErrandCall) -> str:
+    def upgrade(self, call: InvocationCall) -> str:
         """Convert an older version's state, and have the defaults that vary saved at once."""
         self.call, self.effects = call, []
         kind, state = self.kind, self._state
         self.method = kind.own("upgrade") or self.method
-        fills = kind.fields.varies and not any(c.type in OFFERS for c in self.errand.calls)
-        converts = not fills or (kind.upgrades and self.errand.state_version < kind.options.version)
+        fills = kind.fields.varies and not any(c.type in OFFERS for c in self.invocation.calls)
+        converts = not fills or (
+            kind.upgrades and self.invocation.state_version < kind.options.version
+        )
         lacked = fills and kind.fields.lacks_varying(state)  # the hook may draw such a value itself
         if converts:
             state, self.effects = self._upgrade(state)
@@ -686,12 +692,12 @@ class Turn:
         """Run the class's ``upgrade``, and return the new state and the effects."""
         hidden = take_hidden(state)
         with self._observe_hook("upgrade"):
-            state = self.kind.cls.upgrade(state, self.errand.state_version)
+            state = self.kind.cls.upgrade(state, self.invocation.state_version)
         return {**state, **hidden} if hidden else state, []
 
     # ---- states from outside ----
 
-    def judge(self, call: ErrandCall) -> str:
+    def judge(self, call: InvocationCall) -> str:
         """Return the state as the class has it. Raises Misfit if it is not one of the class."""
         self.call = call
         state = read(self._saved)[2] if self._state is _USED else self._state
@@ -701,7 +707,7 @@ class Turn:
         self._state = _USED
         return self._saved
 
-    def hear_of_state(self, call: ErrandCall) -> str:
+    def hear_of_state(self, call: InvocationCall) -> str:
         """Run ``on_taken`` or ``on_reread``."""
         self.call = call
         self.effects = []
@@ -722,8 +728,8 @@ class Turn:
         return self._prepared(state)
 
     def _drops_offer(self) -> bool:
-        """Tell whether the errand is about a state from outside, which no further call gets then."""
-        if not any(call.type in OFFERS for call in self.errand.calls):
+        """Tell whether the invocation is about a state from outside, which no later call gets."""
+        if not any(call.type in OFFERS for call in self.invocation.calls):
             return False
         self._state = _REFUSED
         return True
@@ -769,7 +775,7 @@ class Turn:
         if error and self.call.type == "watchers":
             span = None  # the failed hook has caused none of the result's effects
         if note := write_note(span, error):
-            self.notes, index = self.notes or {}, self.errand.calls.index(self.call)
+            self.notes, index = self.notes or {}, self.invocation.calls.index(self.call)
             if error or index not in self.notes:
                 self.notes[index] = note
 
@@ -781,10 +787,10 @@ class Turn:
         return self.current().caller
 
     def place(self) -> int | None:
-        """Return which of the errand's calls is running, if that has a caller or a trace."""
+        """Return which of the invocation's calls is running, if that has a caller or a trace."""
         if self.call.origin is None and self.call.trace is None:
             return None
-        return self.errand.calls.index(self.call)
+        return self.invocation.calls.index(self.call)
 
     def details(self) -> Call:
         """Return what is rarely asked for."""

@@ -9,36 +9,36 @@ from typing import Any
 
 from .debugging import pauses
 from .durations import seconds
-from .errands import Errands
 from .faults import TookTooLong
 from .forks import exit_child
-from .frames import Errand
+from .frames import Invocation
+from .invocations import Invocations
 from .turn import Turn
 
 
 class Steps(Coroutine[Any, Any, str]):
-    """An errand with async methods, as a coroutine for asyncio.
+    """An invocation with async methods, as a coroutine for asyncio.
 
     Between its steps those of others run. So before each one the thread's ``turn`` is set to that of
-    this errand: who writes to the log then, or hangs, is known.
+    this invocation: who writes to the log then, or hangs, is known.
     """
 
     def __init__(
         self,
-        errands: Errands,
-        errand: Errand,
+        invocations: Invocations,
+        invocation: Invocation,
         admit: Callable[[int], bool],
         answer: Callable[[int, str], None],
     ) -> None:
-        """Prepare the errand. If ``admit`` refuses its number at the first step, its answer is empty.
+        """Prepare the invocation. Its answer is empty if ``admit`` refuses it at the first step.
 
         ``answer`` gets the answer at once, because a blocking method can delay the task's callbacks.
         """
         self._answer = answer
         self._admit: Callable[[int], bool] | None = admit
-        self._number = errand.number
-        self._errands = errands
-        self._work = errands.run_side_by_side(errand)
+        self._number = invocation.number
+        self._invocations = invocations
+        self._work = invocations.run_side_by_side(invocation)
         self._turn: Turn | None = None
 
     def send(self, value: Any) -> Any:
@@ -48,25 +48,25 @@ class Steps(Coroutine[Any, Any, str]):
             if not admit(self._number):
                 self._work.close()
                 raise StopIteration("")
-        self._errands.turn = self._turn
+        self._invocations.turn = self._turn
         try:
             return self._work.send(value)
         except StopIteration as end:
             self._answer(self._number, end.value)
             raise
         finally:
-            self._turn, self._errands.turn = self._errands.turn, None
+            self._turn, self._invocations.turn = self._invocations.turn, None
 
     def throw(self, *error: Any) -> Any:
         """Go on with an exception."""
-        self._errands.turn = self._turn
+        self._invocations.turn = self._turn
         try:
             return self._work.throw(*error)
         finally:
-            self._turn, self._errands.turn = self._errands.turn, None
+            self._turn, self._invocations.turn = self._invocations.turn, None
 
     def close(self) -> None:
-        """End the errand without an answer."""
+        """End the invocation without an answer."""
         self._work.close()
 
     def __await__(self) -> Generator[Any, Any, str]:

@@ -2,9 +2,9 @@
 
 Nothing is noted per call: a thread looks now and then where the worker is. While it runs something, the
 thread sends the answers that are there already, as their callers need not wait for the rest. If it is
-still at the errand that it was at when the thread last looked, the node is told, and gets back the errands
-that have not started. It is also told that the worker lives: it ends those that are silent for its
-``worker-timeout``, which may be shorter than the method's ``timeout``.
+still at the invocation that it was at when the thread last looked, the node is told, and gets back
+the invocations that have not started. It is also told that the worker lives: it ends those that are
+silent for its ``worker-timeout``, which may be shorter than the method's ``timeout``.
 
 When the latter is over, the thread sends this process SIGURG, a signal that does no harm if nobody
 expects it. Its handler runs in the main thread, between two steps of the author's code, and raises an
@@ -32,9 +32,9 @@ from .connection import Connection
 from .debugging import pauses
 from .decorators import Terms
 from .durations import seconds
-from .errands import Errands
 from .faults import TookTooLong, is_ours
 from .forks import keep_private
+from .invocations import Invocations
 from .observing.observation import Observation
 from .turn import Turn
 from .waiting import in_time
@@ -97,13 +97,13 @@ class _Guard:
 _watched: dict[Connection, _Guard] = {}
 
 
-def watch(node: Connection, errands: Errands | None) -> None:
+def watch(node: Connection, invocations: Invocations | None) -> None:
     """Report pauses on a connection, and guard it if the node cannot kill this process."""
     pauses.report_to(node)
     _watched[node] = _Guard()
     try:
         if guard.is_needed(node.link):
-            _watched[node].start(node, _longest_timeout(errands))
+            _watched[node].start(node, _longest_timeout(invocations))
     except OSError as error:
         print(
             f"troupe: cannot start the watchdog process for hung workers: {error}", file=sys.stderr
@@ -135,9 +135,9 @@ def at_breakpoint() -> bool:
     return False
 
 
-def _longest_timeout(errands: Errands | None) -> float:
+def _longest_timeout(invocations: Invocations | None) -> float:
     """Return the longest timeout of any method. Hooks and undecorated methods have the default."""
-    kinds = list(errands.kinds.values()) if errands else []
+    kinds = list(invocations.kinds.values()) if invocations else []
     methods = [method for kind in kinds for method in kind.methods.values()]
     return max(map(seconds, [Terms.timeout, *(method.terms.timeout for method in methods)]))
 
@@ -156,23 +156,24 @@ def _interrupt(_: int, frame: FrameType | None) -> None:
 @contextmanager
 def watched(
     node: Connection,
-    errands: Errands | None = None,
+    invocations: Invocations | None = None,
     send: Callable[[], None] = lambda: None,
     decline: Callable[[], None] = lambda: None,
 ) -> Generator[None]:
     """Watch the calls that this thread runs.
 
-    ``send`` sends the finished answers, and ``decline`` gives back the errands that have not started.
+    ``send`` sends the finished answers, and ``decline`` gives back the invocations that have not
+    started.
     """
     here = get_ident()
     over = threading.Event()
 
     def look() -> None:
         call, since = None, 0.0
-        before, told = 0, False  # the errand of the last look, and whether the node knows of it
+        before, told = 0, False  # the invocation of the last look, and whether the node knows of it
         while not over.wait(_PAUSE):
-            turn = errands.turn if errands else None
-            errand = turn.errand.number if turn else 0
+            turn = invocations.turn if invocations else None
+            invocation = turn.invocation.number if turn else 0
             paused = pauses.is_inspected or at_breakpoint()
             pauses.note(paused=paused)
             if paused or (turn and turn.call) is not call:
@@ -184,22 +185,22 @@ def watched(
             with suppress(OSError):  # the thread that receives finds out that the node has gone
                 if turn:
                     send()
-                if turn and errand == before and not late:
-                    node.send('{"pong":[]}', f'{{"busy":[{errand}]}}')
+                if turn and invocation == before and not late:
+                    node.send('{"pong":[]}', f'{{"busy":[{invocation}]}}')
                     told = True
                     if not paused:
                         decline()
                     for other in set(_watched) - {node}:  # the method may block the tasks' loop
                         other.send('{"pong":[]}')
-                elif told and errand != before:
+                elif told and invocation != before:
                     node.send('{"busy":[]}')
                     told = False
-            before = errand
+            before = invocation
             if late:
                 signal.pthread_kill(here, signal.SIGURG)
 
     signal.signal(signal.SIGURG, _interrupt)
-    watch(node, errands)
+    watch(node, invocations)
     thread = threading.Thread(target=look, name="troupe-watchdog", daemon=True)
     vars(thread)["pydev_do_not_trace"] = True  # VS Code and PyCharm pause all other threads
     thread.start()

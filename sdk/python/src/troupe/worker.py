@@ -1,8 +1,8 @@
-"""The worker: takes errands from a node, and answers them.
+"""The worker: takes invocations from a node, and answers them.
 
 A program without async methods reads, runs and answers in one loop, with two system calls for each
-frame of errands. Otherwise the same is done in asyncio's loop. Errands that wait for something are
-tasks there; all others still run at once.
+frame of invocations. Otherwise the same is done in asyncio's loop. Invocations that wait for
+something are tasks there; all others still run at once.
 """
 
 from __future__ import annotations
@@ -17,8 +17,8 @@ from typing import Any
 
 from .connection import Closed, Connection
 from .declining import Starts
-from .errands import Errands
-from .frames import Cancel, Declined, Do, Errand, Message, Page, page_of
+from .frames import Cancel, Declined, Do, Invocation, Message, Page, page_of
+from .invocations import Invocations
 from .kinds import Kind
 from .logs import send_unfinished, to_node, unfinished
 from .methods import Method
@@ -31,7 +31,7 @@ from .values.jsontext import write
 from .waiting import Steps, in_time
 from .watchdog import watched
 
-_QUIET = 0.2  # s without errands, after which none is on its way any more
+_QUIET = 0.2  # s without invocations, after which none is on its way any more
 
 
 class Worker(Session):
@@ -43,14 +43,14 @@ class Worker(Session):
         """Serve these kinds. ``about`` is what ``hello`` says of the program."""
         described = [kind.describe() for kind in kinds.values()]
         super().__init__({**about, "room": True, "kinds": described}, node)
-        self.errands = Errands(kinds, self._ask, in_time, self._read)
-        self.errands.host.is_ending = lambda: self.is_loop_ending
-        self._tasks: dict[int, asyncio.Task[str]] = {}  # errands that wait for something
+        self.invocations = Invocations(kinds, self._ask, in_time, self._read)
+        self.invocations.host.is_ending = lambda: self.is_loop_ending
+        self._tasks: dict[int, asyncio.Task[str]] = {}  # invocations that wait for something
         self._calls: list[str] = []  # to other entities; they leave with the next flush
-        self._answers: list[str] = []  # so do these, to errands
+        self._answers: list[str] = []  # so do these, to invocations
         self._reads: list[str] = []  # of entries; only the main thread sends them
         self._starts = Starts()
-        self._has_queued = False  # errands wait for the next round of asyncio's loop
+        self._has_queued = False  # invocations wait for the next round of asyncio's loop
         self._flushes = False  # soon
         self._gathers = Lock()  # held by who takes something out of these lists
         self._may_wait = any(kind.waits for kind in kinds.values())
@@ -59,7 +59,7 @@ class Worker(Session):
     def run(self) -> None:
         """Work until the node wants no more. Raises TurnedAway, NodeTooOld or OSError."""
         with (
-            watched(self.node, self.errands, self._send, self._decline),
+            watched(self.node, self.invocations, self._send, self._decline),
             to_node(self.node),
             suppress(Closed),
         ):
@@ -76,34 +76,34 @@ class Worker(Session):
         """Handle a message from the node."""
         self._heard = time.monotonic()
         if isinstance(message, Do):
-            self._do(message.errands)
+            self._do(message.invocations)
             return
         super().handle(message)
         if isinstance(message, Declined):
             self._starts.confirm()
         elif isinstance(message, Cancel):
-            for errand in message.numbers:
-                if errand in self._tasks:
-                    self.errands.host.cancelled.add(errand)
-                    self._tasks.pop(errand).cancel()
+            for invocation in message.numbers:
+                if invocation in self._tasks:
+                    self.invocations.host.cancelled.add(invocation)
+                    self._tasks.pop(invocation).cancel()
         if self.is_dismissed:
             self._flush()
 
-    def _do(self, errands: list[Errand]) -> None:
-        serving.errands, host = self.errands, self.errands.host
+    def _do(self, invocations: list[Invocation]) -> None:
+        serving.invocations, host = self.invocations, self.invocations.host
         if self.layers or is_tracing():
             host.layers, host.observes = self.layers, True
-        may_wait, run, answered = self._may_wait, self.errands.run, self._answers.append
+        may_wait, run, answered = self._may_wait, self.invocations.run, self._answers.append
         admit = self._starts.admit
-        for errand in errands:
-            if may_wait and (self._has_queued or self.errands.waits(errand)):
-                self._queue(errand)
-            elif admit(errand.number):
-                answered(run(errand))
+        for invocation in invocations:
+            if may_wait and (self._has_queued or self.invocations.waits(invocation)):
+                self._queue(invocation)
+            elif admit(invocation.number):
+                answered(run(invocation))
         self._flush()
 
     def _decline(self) -> None:
-        """Give the errands that have not started back to the node. For the watchdog's thread."""
+        """Give unstarted invocations back to the node. For the watchdog's thread."""
         if "decline" in self.features:
             self.tell("decline", self._starts.decline())
 
@@ -130,7 +130,7 @@ class Worker(Session):
         if messages:
             self.node.send(*messages)
 
-    # ---- errands that wait for something ----
+    # ---- invocations that wait for something ----
 
     async def _work_side_by_side(self) -> None:
         """Do the same in a loop of asyncio, until the connection ends."""
@@ -140,8 +140,8 @@ class Worker(Session):
             self.abandon()
 
     def abandon(self) -> None:
-        """Give up the errands that are left, before the end of the loop cancels them."""
-        self.errands.host.cancelled.update(self._tasks)
+        """Give up the invocations that are left, before the end of the loop cancels them."""
+        self.invocations.host.cancelled.update(self._tasks)
         self._tasks.clear()  # nobody hears their answers
 
     def _flush_soon(self) -> None:
@@ -150,42 +150,42 @@ class Worker(Session):
             self._flushes = True
             asyncio.get_running_loop().call_soon(self._flush)
 
-    def _queue(self, errand: Errand) -> None:
-        """Start an errand in the loop's next round, which comes before the next read from the node.
+    def _queue(self, invocation: Invocation) -> None:
+        """Start an invocation in the loop's next round, before the next read from the node.
 
-        Errands start in the order of their numbers, so that all that wait can be declined.
+        Invocations start in the order of their numbers, so that all that wait can be declined.
         """
-        if self._starts.is_declined(errand.number):
+        if self._starts.is_declined(invocation.number):
             return
         loop = asyncio.get_running_loop()
         if not self._has_queued:
             self._has_queued = True
             loop.call_soon(setattr, self, "_has_queued", False)
-        elif not self.errands.waits(errand):
-            loop.call_soon(self._run_queued, errand)
+        elif not self.invocations.waits(invocation):
+            loop.call_soon(self._run_queued, invocation)
             return
-        steps = Steps(self.errands, errand, self._starts.admit, self._answer)
-        task = self._tasks[errand.number] = loop.create_task(steps)
-        task.add_done_callback(partial(self._done, errand.number))
+        steps = Steps(self.invocations, invocation, self._starts.admit, self._answer)
+        task = self._tasks[invocation.number] = loop.create_task(steps)
+        task.add_done_callback(partial(self._done, invocation.number))
 
-    def _run_queued(self, errand: Errand) -> None:
-        if self._starts.admit(errand.number):
-            self._answers.append(self.errands.run(errand))
+    def _run_queued(self, invocation: Invocation) -> None:
+        if self._starts.admit(invocation.number):
+            self._answers.append(self.invocations.run(invocation))
             self._flush_soon()
 
-    def _answer(self, errand: int, answer: str) -> None:
-        """Answer an errand that had to wait, unless it is cancelled or declined."""
-        if self._tasks.pop(errand, None) is not None:
+    def _answer(self, invocation: int, answer: str) -> None:
+        """Answer an invocation that had to wait, unless it is cancelled or declined."""
+        if self._tasks.pop(invocation, None) is not None:
             if answer:
                 self._answers.append(answer)
             self._flush_soon()
 
-    def _done(self, errand: int, task: asyncio.Task[str]) -> None:
-        """End an errand's task. Most errands have their answer already."""
-        if errand in self._tasks:
-            self._answer(errand, task.result())
+    def _done(self, invocation: int, task: asyncio.Task[str]) -> None:
+        """End an invocation's task. Most invocations have their answer already."""
+        if invocation in self._tasks:
+            self._answer(invocation, task.result())
         else:
-            self.errands.host.cancelled.discard(errand)
+            self.invocations.host.cancelled.discard(invocation)
             send_unfinished()
 
     def _ask(
@@ -194,7 +194,9 @@ class Worker(Session):
         """Call another entity."""
         turn.questions += 1
         key = f"{turn.call.random}.{turn.questions}"  # the same if this handler runs again
-        members, future = self.question(turn.errand.number, key, to, method, request, timeout_ms)
+        members, future = self.question(
+            turn.invocation.number, key, to, method, request, timeout_ms
+        )
         place = turn.place()
         span = turn.observation.span if turn.observation else None
         if (roles := passed_roles(turn.call)) or span:
@@ -205,19 +207,19 @@ class Worker(Session):
         self._flush_soon()
         return future
 
-    def _read(self, errand: int, request: list[Any]) -> asyncio.Future[Page]:
+    def _read(self, invocation: int, request: list[Any]) -> asyncio.Future[Page]:
         """Read entries of a collection."""
         n, future = self._expect(page_of)
-        self._reads.append(write([n, errand, *request]))
+        self._reads.append(write([n, invocation, *request]))
         self._flush_soon()
         return future
 
     # ---- the end ----
 
     def leave(self) -> None:
-        """Ask for no more errands, and end when all are answered. Any thread may call this."""
+        """Ask for no more invocations, and end when all are answered. Any thread may call this."""
         self.tell("leave")
-        self._heard = time.monotonic()  # the node may have sent errands before it reads this
-        while self._tasks or self.errands.turn or time.monotonic() - self._heard < _QUIET:
+        self._heard = time.monotonic()  # the node may have sent invocations before it reads this
+        while self._tasks or self.invocations.turn or time.monotonic() - self._heard < _QUIET:
             time.sleep(_QUIET / 10)
         self.abort()

@@ -18,9 +18,9 @@ from fastapi_shop.wallets import Wallet
 
 from troupe import Entity, Internal, Log, Refused, Table, durable, read
 from troupe.entity import kind_of
-from troupe.errands import Errands
 from troupe.faults import Mistake
-from troupe.frames import errands_of
+from troupe.frames import invocations_of
+from troupe.invocations import Invocations
 from troupe.test import World
 
 # Saved by the chat example of commit 911d6b79.
@@ -165,8 +165,8 @@ class Guide(unittest.TestCase):
 
 class Classes(unittest.TestCase):
     def result(self, state: Any, *call: Any) -> Any:
-        (errand,) = errands_of([[1, "k", "a", state, 1, False, [[*call, 0, 1, {}]]]])
-        return json.loads(Errands({"k": kind_of(Diary)}, Mock(), Mock()).run(errand))[1][0]
+        (invocation,) = invocations_of([[1, "k", "a", state, 1, False, [[*call, 0, 1, {}]]]])
+        return json.loads(Invocations({"k": kind_of(Diary)}, Mock(), Mock()).run(invocation))[1][0]
 
     def test_data_without_an_upgrade_is_not_dropped(self) -> None:
         with self.assertLogs("troupe"):

@@ -8,8 +8,8 @@ from unittest.mock import Mock
 
 from troupe import Entity, Table
 from troupe.entity import kind_of
-from troupe.errands import Errands
-from troupe.frames import errands_of
+from troupe.frames import invocations_of
+from troupe.invocations import Invocations
 
 
 @dataclass
@@ -29,8 +29,8 @@ def judge(value: Any, version: int = 1, is_exported: bool = False) -> str:
     """Return the result of the call as text."""
     request = {"entries": [["old", "tea", json.dumps(value), version, is_exported]]}
     calls: list[Any] = [["judge", "", request, 0, 1, {}]]
-    errands = errands_of([[1, "k", "a", {}, 1, False, calls, {}]])
-    answer = Errands({"k": kind_of(Shop)}, Mock(), Mock()).run(*errands)
+    invocations = invocations_of([[1, "k", "a", {}, 1, False, calls, {}]])
+    answer = Invocations({"k": kind_of(Shop)}, Mock(), Mock()).run(*invocations)
     return " ".join(map(str, json.loads(answer)[1][0]))
 
 

@@ -11,8 +11,8 @@ from unittest.mock import Mock, patch
 
 from troupe import Entity, Log, NotFound, Table, Unavailable, durable
 from troupe.entity import kind_of
-from troupe.errands import Errands
-from troupe.frames import Errand, errands_of, page_of
+from troupe.frames import Invocation, invocations_of, page_of
+from troupe.invocations import Invocations
 
 KEYS = ["", "\0", "a", "a\0", "ab", "b", '"', "é", "\uffff", "😀"]
 scripts: list[Callable[[Any], Awaitable[Any]]] = []
@@ -70,7 +70,9 @@ class MergedReads(unittest.TestCase):
         self.node, self.expected = Model(), Model()
         self.random = random.Random(1)
         self.read = Mock(side_effect=self.answer)
-        self.errands = Errands({"box": kind_of(Box)}, Mock(), lambda _, work: work, self.read)
+        self.invocations = Invocations(
+            {"box": kind_of(Box)}, Mock(), lambda _, work: work, self.read
+        )
         self.loop = asyncio.new_event_loop()
         self.addCleanup(self.loop.close)
 
@@ -86,14 +88,16 @@ class MergedReads(unittest.TestCase):
         self.loop.call_soon(future.set_result, page_of(page))
         return future
 
-    def errand(self, *calls: tuple[str, str, Any]) -> Errand:
+    def invocation(self, *calls: tuple[str, str, Any]) -> Invocation:
         bounds = {"lines": [self.node.first, self.node.next]}
         given = [[*call, 0, 1, {"joins": True}] for call in calls]
-        return errands_of([[1, "box", "a", None, 0, False, given, bounds]])[0]
+        return invocations_of([[1, "box", "a", None, 0, False, given, bounds]])[0]
 
     def invoke(self, *calls: Callable[[Any], Awaitable[Any]]) -> Any:
         scripts[:] = calls
-        work = self.errands.run_side_by_side(self.errand(*[("call", "run", None)] * len(calls)))
+        work = self.invocations.run_side_by_side(
+            self.invocation(*[("call", "run", None)] * len(calls))
+        )
         return json.loads(self.loop.run_until_complete(work))[1]
 
     async def step(self, box: Any) -> None:
@@ -196,8 +200,8 @@ class MergedReads(unittest.TestCase):
 
     def test_batches_and_failed_hooks_count_correctly(self) -> None:
         watch = ("watchers", "", {"users": ["ann", "bad", "cat"], "partial": False, "table": False})
-        errand = self.errand(watch, *[("call", "push", None)] * 2)
+        invocation = self.invocation(watch, *[("call", "push", None)] * 2)
         with self.assertLogs("troupe"), patch("troupe.batches.perf_counter", return_value=0):
-            results = json.loads(self.errands.run(errand))[1]
+            results = json.loads(self.invocations.run(invocation))[1]
         self.assertEqual(["durable", "batched", "durable"], [result[0] for result in results])
         self.assertEqual([1, 2, 3, 4], [e[2] for r in results for e in r[-1] if e[0] == "put"])

@@ -8,8 +8,8 @@ from unittest.mock import Mock
 
 from troupe import Entity, Log, Table, Unavailable, durable, read
 from troupe.entity import kind_of
-from troupe.errands import Errands
-from troupe.frames import errands_of, page_of
+from troupe.frames import invocations_of, page_of
+from troupe.invocations import Invocations
 
 
 class Chat(Entity, version=1):
@@ -71,7 +71,9 @@ class Prefetch(unittest.TestCase):
         self.open: list[tuple[list[Any], Any]] = []
         self.futures: list[Any] = []
         self.is_down = True
-        self.errands = Errands({"chat": kind_of(Chat)}, Mock(), lambda _, work: work, self.send)
+        self.invocations = Invocations(
+            {"chat": kind_of(Chat)}, Mock(), lambda _, work: work, self.send
+        )
 
     def send(self, _: int, request: list[Any]) -> Any:
         if not self.open:
@@ -98,8 +100,10 @@ class Prefetch(unittest.TestCase):
 
     def invoke(self, method: str, *requests: Any) -> list[Any]:
         calls: Any = [["call", method, request, 0, 1, {}] for request in requests]
-        errand = errands_of([[1, "chat", "a", None, 0, False, calls, {"lines": [1, 5]}]])[0]
-        results = json.loads(self.loop.run_until_complete(self.errands.run_side_by_side(errand)))[1]
+        invocation = invocations_of([[1, "chat", "a", None, 0, False, calls, {"lines": [1, 5]}]])[0]
+        results = json.loads(
+            self.loop.run_until_complete(self.invocations.run_side_by_side(invocation))
+        )[1]
         return [result[1] for result in results]
 
     def say(self, *ids: Any) -> list[Any]:

@@ -22,7 +22,7 @@ from troupe import (
 )
 from troupe.causes import Cause
 from troupe.errors import refused
-from troupe.frames import errands_of, task_end_of
+from troupe.frames import invocations_of, task_end_of
 from troupe.refusals import write_refusal
 from troupe.test import World
 from troupe.values.saved import write_outgoing
@@ -95,8 +95,8 @@ class PassedOn(unittest.TestCase):
         )
         outcome |= {"status": "failed", "error": {"status": status, "message": "no"}}
         call = ["reminder", "done", outcome, 0, 1, {"task": True, **extra}]
-        (errand,) = errands_of([[1, "k", "a", None, 0, False, [call]]])
-        return task_end_of(outcome, errand.calls[0].cause).error
+        (invocation,) = invocations_of([[1, "k", "a", None, 0, False, [call]]])
+        return task_end_of(outcome, invocation.calls[0].cause).error
 
     def test_a_tasks_fault_stays_a_fault(self) -> None:
         marked = {"reason": "FAULT", "passed_on": True}

@@ -15,9 +15,9 @@ from uuid import UUID
 
 from troupe import Entity, Index, Log, Policy, RolesOf, durable, read
 from troupe.entity import kind_of
-from troupe.errands import Errands
 from troupe.faults import Mistake
-from troupe.frames import errands_of
+from troupe.frames import invocations_of
+from troupe.invocations import Invocations
 from troupe.kinds import Kind
 from troupe.policy.rules import parent_warnings
 
@@ -60,8 +60,8 @@ def change(joins: bool = False, **to: Any) -> list[Any]:
 
 def invoke(kind: Kind, state: Any, *calls: list[Any]) -> Any:
     room = {"state": 1 << 20, "letter_bytes": 1 << 20}
-    [errand] = errands_of([[1, "k", "7", state, 0, False, list(calls), {}, room]])
-    return json.loads(Errands({"k": kind}, Mock(), Mock(), Mock()).run(errand))[1]
+    [invocation] = invocations_of([[1, "k", "7", state, 0, False, list(calls), {}, room]])
+    return json.loads(Invocations({"k": kind}, Mock(), Mock(), Mock()).run(invocation))[1]
 
 
 def rows(kind: Kind, state: Any, *calls: list[Any]) -> list[Any]:

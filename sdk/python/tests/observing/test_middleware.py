@@ -314,7 +314,7 @@ class InWorker(unittest.TestCase):
             node.request("block"),
             node.request("say", _extra={"trace": TRACE}),
         ]
-        node.send({"do": [node.errand(1, "box/1", *calls)]})
+        node.send({"do": [node.invocation(1, "box/1", *calls)]})
         ((_, _, notes),) = node.receive("done")
         self.assertEqual(
             [(0, "KeyError"), (1, "TookTooLong")], [(i, n["error"]["class"]) for i, n in notes]

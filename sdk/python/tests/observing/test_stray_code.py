@@ -115,7 +115,7 @@ class InWorker(unittest.TestCase):
             ("denied", [*node.request("use", _extra={"access": True}), caller]),
             ("read", ["roles", "", [caller], 0, 1, {}]),
         ):
-            node.send({"do": [node.errand(1, "guarded/1", call)]})
+            node.send({"do": [node.invocation(1, "guarded/1", call)]})
             ((_, (result,), ((index, note),)),) = node.receive("done")
             self.assertEqual((expected, 0), (result[0], index))
             self.assertRegex(note["error"]["message"], r"^ValueError: bug \(app\.py:\d+\)$")
@@ -145,7 +145,7 @@ class InWorker(unittest.TestCase):
         self.assertEqual(
             [[1, "info", "tail", {"entity": "box/1", "method": "tail"}]] * 2, node.logs
         )
-        node.send({"do": [node.errand(n, f"box/{n}", node.request("steps")) for n in (2, 3)]})
+        node.send({"do": [node.invocation(n, f"box/{n}", node.request("steps")) for n in (2, 3)]})
         node.gather("done", 2)
         lines = [(line[3]["entity"], line[2]) for line in node.logs[2:]]
         self.assertEqual([("box/2", "2a2b"), ("box/3", "3a3b")], lines)
@@ -176,7 +176,7 @@ class InWorker(unittest.TestCase):
 
     def test_a_cancellation_by_the_node_is_no_failure(self) -> None:
         node = self.start(OBSERVED)
-        node.send({"do": [node.errand(n, f"stale/{n}", node.request("hang")) for n in (1, 2)]})
+        node.send({"do": [node.invocation(n, f"stale/{n}", node.request("hang")) for n in (1, 2)]})
         node.gather("call", 2)
         node.send({"cancel": [1]})
         wait("the span ends", lambda: "span CANCELLED" in node.printed)
@@ -192,9 +192,11 @@ class InWorker(unittest.TestCase):
             "    @durable\n"
             "    async def use(self) -> None: asyncio.get_running_loop().call_soon(sys.exit)"
         )
-        node.send({"do": [node.errand(n, f"stale/{n}", node.request("hang")) for n in range(1, 9)]})
+        node.send(
+            {"do": [node.invocation(n, f"stale/{n}", node.request("hang")) for n in range(1, 9)]}
+        )
         node.gather("call", 8)
-        node.send({"do": [node.errand(9, "exit/1", node.request("use"))]})
+        node.send({"do": [node.invocation(9, "exit/1", node.request("use"))]})
         wait("all spans end", lambda: node.printed.count("span ") == 9)
         self.assertEqual(8, node.printed.count("span CANCELLED"))
 
@@ -207,7 +209,7 @@ class InWorker(unittest.TestCase):
             "    @durable\n"
             "    async def use(self) -> None: await group(group(leaf()))"
         )
-        node.send({"do": [node.errand(1, "nested/1", node.request("use"))]})
+        node.send({"do": [node.invocation(1, "nested/1", node.request("use"))]})
         ((_, (result,), ((_, note),)),) = node.receive("done")
         frame, error = f"app.py:{len(APP.splitlines()) + 1}", note["error"]
         self.assertEqual(["failed", f"NotFound: no item ({frame})"], result)
@@ -223,6 +225,6 @@ class InWorker(unittest.TestCase):
             (["ann", "bob"], ["error"]),
         ):
             call = node.request("", "watchers", users=users, partial=False, table=False)
-            node.send({"do": [node.errand(1, "box/1", call)]})
+            node.send({"do": [node.invocation(1, "box/1", call)]})
             ((_, _, *notes),) = node.receive("done")
             self.assertEqual(expected, list(notes[0][0][1]) if notes else [], users)

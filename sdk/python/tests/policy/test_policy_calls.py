@@ -19,8 +19,8 @@ from bookings import Booking, Org
 
 from troupe import Caller, Entity, Policy, Table, Unavailable, durable
 from troupe.entity import kind_of
-from troupe.errands import Errands
-from troupe.frames import errands_of, page_of
+from troupe.frames import invocations_of, page_of
+from troupe.invocations import Invocations
 
 MEMBERS = {"ann": "owner", "bob": "staff", "odd": 7, "many": ["@user", "a b", "x", "x"]}
 DENIED = ["denied", ""]
@@ -112,11 +112,13 @@ class Calls(unittest.TestCase):
         self.open.clear()
 
     def invoke(self, cls: type[Entity], state: Any, *calls: list[Any]) -> Any:
-        errands = Errands({"k": kind_of(cls)}, Mock(), lambda _, work: work, self.send)
-        [errand] = errands_of([[1, "k", "7", state, 0, False, list(calls), {}]])
-        if errands.waits(errand):
-            return json.loads(self.loop.run_until_complete(errands.run_side_by_side(errand)))[1]
-        return json.loads(errands.run(errand))[1]
+        invocations = Invocations({"k": kind_of(cls)}, Mock(), lambda _, work: work, self.send)
+        [invocation] = invocations_of([[1, "k", "7", state, 0, False, list(calls), {}]])
+        if invocations.waits(invocation):
+            return json.loads(
+                self.loop.run_until_complete(invocations.run_side_by_side(invocation))
+            )[1]
+        return json.loads(invocations.run(invocation))[1]
 
     def verdicts(self, cls: type[Entity], state: Any, *calls: list[Any]) -> str:
         return " ".join(result[0] for result in self.invoke(cls, state, *calls))

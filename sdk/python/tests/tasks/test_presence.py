@@ -8,8 +8,8 @@ from unittest.mock import Mock
 
 from troupe import Entity, Internal, NotFound
 from troupe.entity import kind_of
-from troupe.errands import Errands
-from troupe.frames import errands_of
+from troupe.frames import invocations_of
+from troupe.invocations import Invocations
 from troupe.test import World
 from troupe.test.world import _name, _terms
 
@@ -52,8 +52,10 @@ def run(
 ) -> Any:
     """Return the result of a call to an entity that ann is watching."""
     state = {"seen": [], "$watchers": table or ["ann"]}
-    (errand,) = errands_of([[1, "k", "1", state, 0, False, [[type, name, request, 0, 1, {}]]]])
-    return json.loads(Errands({"k": kind_of(cls)}, Mock(), Mock()).run(errand))[1][0]
+    (invocation,) = invocations_of(
+        [[1, "k", "1", state, 0, False, [[type, name, request, 0, 1, {}]]]]
+    )
+    return json.loads(Invocations({"k": kind_of(cls)}, Mock(), Mock()).run(invocation))[1][0]
 
 
 class Presence(unittest.TestCase):

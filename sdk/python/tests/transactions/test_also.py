@@ -17,8 +17,8 @@ from unittest.mock import AsyncMock, Mock, patch
 from node import Node
 
 from troupe import Entity, NotFound, durable, read, transaction
-from troupe.errands import Errands
-from troupe.frames import errands_of
+from troupe.frames import invocations_of
+from troupe.invocations import Invocations
 from troupe.kinds import Kind
 from troupe.waiting import in_time
 
@@ -72,16 +72,16 @@ class Effects(unittest.TestCase):
     def setUp(self) -> None:
         kinds = {"shop": Kind(Shop, Entity), "window": Kind(Window, Entity)}
         self.ask = AsyncMock(return_value=None)
-        self.errands = Errands(kinds, self.ask, in_time)
+        self.invocations = Invocations(kinds, self.ask, in_time)
         logging.disable()
         self.addCleanup(logging.disable, logging.NOTSET)
 
     def results(self, *calls: list[Any], kind: str = "shop") -> Any:
-        (errand,) = errands_of([[1, kind, "1", None, 0, False, list(calls)]])
-        if self.errands.waits(errand):
-            return json.loads(asyncio.run(self.errands.run_side_by_side(errand)))[1]
+        (invocation,) = invocations_of([[1, kind, "1", None, 0, False, list(calls)]])
+        if self.invocations.waits(invocation):
+            return json.loads(asyncio.run(self.invocations.run_side_by_side(invocation)))[1]
         with patch("troupe.batches.perf_counter", Mock(return_value=0.0)):
-            return json.loads(self.errands.run(errand))[1]
+            return json.loads(self.invocations.run(invocation))[1]
 
     def check_error(self, one: list[Any], status: str, text: str, kind: str = "shop") -> None:
         (result,) = self.results(one, kind=kind)
@@ -198,7 +198,7 @@ class Workers(unittest.TestCase):
 
     def test_also_after_ask_is_left_to_the_node(self) -> None:
         with self.node() as node:
-            node.send({"do": [node.errand(1, "a/1", node.request("pay", ask=True))]})
+            node.send({"do": [node.invocation(1, "a/1", node.request("pay", ask=True))]})
             node.send({"answer": [[node.receive("call")[0][0], "OK", None]]})
             (result,) = node.receive("done")[0][1]
             self.assertEqual([["also", "a", "2", "pay", {}]], result[3])

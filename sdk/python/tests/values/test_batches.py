@@ -9,8 +9,8 @@ from typing import Any
 from unittest.mock import Mock, patch
 
 from troupe import Entity, NotFound, durable, read
-from troupe.errands import Errands
-from troupe.frames import errands_of
+from troupe.frames import invocations_of
+from troupe.invocations import Invocations
 from troupe.kinds import Kind
 
 EMPTY: list[int] = []
@@ -84,7 +84,7 @@ def batched_methods(kind: Kind) -> set[str]:
 
 class Batches(unittest.TestCase):
     def setUp(self) -> None:
-        self.errands = Errands({"pile": Kind(Pile, Entity)}, Mock(), Mock())
+        self.invocations = Invocations({"pile": Kind(Pile, Entity)}, Mock(), Mock())
         self.results("quit push reset fail mail +end")  # each method has been timed once
 
     def results(self, methods: str) -> Any:
@@ -95,7 +95,9 @@ class Batches(unittest.TestCase):
         ]
         with patch("troupe.batches.perf_counter", clock):
             return json.loads(
-                self.errands.run(*errands_of([[1, "pile", "1", {"items": []}, 0, False, calls]]))
+                self.invocations.run(
+                    *invocations_of([[1, "pile", "1", {"items": []}, 0, False, calls]])
+                )
             )[1]
 
     def heads(self, methods: str) -> str:

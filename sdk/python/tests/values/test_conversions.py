@@ -22,8 +22,8 @@ from typing_extensions import TypedDict
 from troupe import Entity, Outcome, Table, Task, Unavailable, durable, task
 from troupe.client.transactions import Transaction
 from troupe.entity import kind_of
-from troupe.errands import Errands
-from troupe.frames import errands_of
+from troupe.frames import invocations_of
+from troupe.invocations import Invocations
 from troupe.test import World
 from troupe.values import conversions
 from troupe.values.jsontext import read
@@ -193,8 +193,8 @@ class Shown(Entity, events=Note):
 
 def results(cls: type[Entity], *methods: str, state: object = None) -> Any:
     calls: list[Any] = [["call", method, None, 0, 1, {}] for method in methods]
-    (errand,) = errands_of([[1, "k", "a", read(json.dumps(state)), 0, False, calls, {}]])
-    return json.loads(Errands({"k": kind_of(cls)}, Mock(), Mock()).run(errand))[1]
+    (invocation,) = invocations_of([[1, "k", "a", read(json.dumps(state)), 0, False, calls, {}]])
+    return json.loads(Invocations({"k": kind_of(cls)}, Mock(), Mock()).run(invocation))[1]
 
 
 class Case(unittest.TestCase):

@@ -8,16 +8,16 @@ from unittest.mock import Mock
 
 from troupe import Entity, durable
 from troupe.entity import kind_of
-from troupe.errands import Errands
 from troupe.faults import Mistake
-from troupe.frames import errands_of
+from troupe.frames import invocations_of
+from troupe.invocations import Invocations
 
 
 def run(cls: type[Entity], state: Any, *calls: tuple[str, str, Any]) -> Any:
     """Return the result of the last call."""
     frames: list[Any] = [[*call, 0, 1, {}] for call in calls]
-    answer = Errands({"k": kind_of(cls)}, Mock(), Mock()).run(
-        *errands_of([[1, "k", "a", state, 0, False, frames]])
+    answer = Invocations({"k": kind_of(cls)}, Mock(), Mock()).run(
+        *invocations_of([[1, "k", "a", state, 0, False, frames]])
     )
     return json.loads(answer)[1][-1]
 

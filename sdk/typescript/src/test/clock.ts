@@ -19,15 +19,15 @@ class Timer {
   readonly clock: Clock;
   readonly run: () => void;
   readonly ms: number;
-  readonly errand: number;
+  readonly invocation: number;
   readonly period: number | undefined;
   due = 0;
 
-  constructor(clock: Clock, run: () => void, ms: number, errand: number, period?: number) {
+  constructor(clock: Clock, run: () => void, ms: number, invocation: number, period?: number) {
     this.clock = clock;
     this.run = run;
     this.ms = Math.max(1, Math.ceil(ms || 0));
-    this.errand = errand;
+    this.invocation = invocation;
     this.period = period;
     this.refresh();
   }
@@ -55,17 +55,17 @@ class Timer {
   }
 }
 
-const here = new AsyncLocalStorage<{ clock: Clock; errand: number }>();
+const here = new AsyncLocalStorage<{ clock: Clock; invocation: number }>();
 
 /** The time, and what is to happen at which. */
 export class Clock {
   now = 0;
   readonly #timers = new Set<Timer>();
 
-  /** Runs a handler of an errand in this time. */
-  within<T>(errand: number, run: () => T): T {
+  /** Runs a handler of an invocation in this time. */
+  within<T>(invocation: number, run: () => T): T {
     watchTimers();
-    return here.run({ clock: this, errand }, run);
+    return here.run({ clock: this, invocation }, run);
   }
 
   /** Whether who asks this is a handler that runs in this time. */
@@ -73,9 +73,9 @@ export class Clock {
     return here.getStore()?.clock === this;
   }
 
-  /** Calls a function after so many ms, and returns the timer. An `errand` waits for it; 0: none does. */
-  after(ms: number, run: () => void, errand = 0, period?: number): Timer {
-    return new Timer(this, run, ms, errand, period);
+  /** Calls a function after so many ms, and returns the timer. An `invocation` waits for it; 0: none does. */
+  after(ms: number, run: () => void, invocation = 0, period?: number): Timer {
+    return new Timer(this, run, ms, invocation, period);
   }
 
   add(timer: Timer): void {
@@ -86,9 +86,9 @@ export class Clock {
     this.#timers.delete(timer);
   }
 
-  /** Returns whether an errand waits for a time to come. */
-  awaits(errand: number): boolean {
-    return [...this.#timers].some((timer) => timer.errand === errand);
+  /** Returns whether an invocation waits for a time to come. */
+  awaits(invocation: number): boolean {
+    return [...this.#timers].some((timer) => timer.invocation === invocation);
   }
 
   /** When something is to happen next; `undefined`: nothing is. */
@@ -116,9 +116,9 @@ function watchTimers(): void {
   if (watched) return;
   watched = true;
   const begin = (run: (...values: any[]) => void, ms: number | undefined, values: unknown[], repeats: boolean) => {
-    const { clock, errand } = here.getStore()!;
+    const { clock, invocation } = here.getStore()!;
     const bound = AsyncResource.bind(() => run(...values));
-    return clock.after(ms ?? 0, bound, errand, repeats ? (ms ?? 0) : undefined);
+    return clock.after(ms ?? 0, bound, invocation, repeats ? (ms ?? 0) : undefined);
   };
   const setTimeout = (run: (...values: any[]) => void, ms?: number, ...values: unknown[]) =>
     here.getStore() === undefined ? real.setTimeout(run, ms, ...values) : begin(run, ms, values, false);

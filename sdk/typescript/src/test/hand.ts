@@ -42,7 +42,7 @@ export class Hand extends Worker {
 
   protected override hear(message: Message): void {
     if (EXPECTS_ANSWER.has(message.type)) this.#owes = true;
-    if (message.type === "do") this.#clock.goOn(Math.max(...message.errands.map(({ calls }) => calls[0]!.now)));
+    if (message.type === "do") this.#clock.goOn(Math.max(...message.invocations.map(({ calls }) => calls[0]!.now)));
     if (message.type === "wake") this.#clock.goOn(message.now);
     if (message.type === "task") this.tasks.receive(message.messages);
     super.hear(message);
@@ -55,7 +55,7 @@ export class Hand extends Worker {
   }
 
   get #hasOpenWork(): boolean {
-    return this.errands.waiting.size > 0 || this.tasks.areRunning;
+    return this.invocations.waiting.size > 0 || this.tasks.areRunning;
   }
 
   /** Tells the world when all handlers and tasks wait, and for how long at most, so that its time can advance. */
@@ -67,7 +67,9 @@ export class Hand extends Worker {
       if (!this.#owes || !this.#hasOpenWork) break;
       const isLate = performance.now() - began > PATIENCE;
       if (
-        [...this.errands.waiting.keys()].every((errand) => this.#clock.awaits(errand) || this.questions.has(errand)) &&
+        [...this.invocations.waiting.keys()].every(
+          (invocation) => this.#clock.awaits(invocation) || this.questions.has(invocation),
+        ) &&
         (isLate || !hasWork())
       ) {
         this.#owes = false;
@@ -83,18 +85,18 @@ export class Hand extends Worker {
   }
 
   /** Tells of messages to kinds that the world does not have: nobody would hear of them. */
-  protected override answer(errand: number, answer: string): void {
+  protected override answer(invocation: number, answer: string): void {
     for (const [, kind] of answer.matchAll(/\["(?:send|cast|also)","(\w+)",/g)) {
-      if (!this.errands.kinds.has(kind!))
+      if (!this.invocations.kinds.has(kind!))
         this.#faults.add("a message", `this world has no kind ${kind}: pass its class to World`, undefined);
     }
-    super.answer(errand, answer);
+    super.answer(invocation, answer);
   }
 
   // ---- what turns need, in the world's time ----
 
   override within<T>(turn: Turn, run: () => T): T {
-    return this.#clock.within(turn.errand, () => super.within(turn, run));
+    return this.#clock.within(turn.invocation, () => super.within(turn, run));
   }
 
   override after(ms: number, run: () => void): () => void {

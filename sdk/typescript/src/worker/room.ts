@@ -1,6 +1,6 @@
 /**
  * Judges whether the node will certainly accept a call's effects (docs/reference/worker-protocol.md#room). If not, the
- * errand ends after that call, so that a refusal makes no other call run again.
+ * invocation ends after that call, so that a refusal makes no other call run again.
  *
  * Doubt costs only a round trip. So sizes are those of whole effects, and a name with a `\u` escape is uncertain.
  */
@@ -31,7 +31,7 @@ function fits(text: string, most: number): boolean {
 
 type Amount = Exclude<keyof RoomFrame, "to">;
 
-/** The remaining room of an errand. */
+/** The remaining room of an invocation. */
 export class Room {
   readonly #left: RoomFrame;
 

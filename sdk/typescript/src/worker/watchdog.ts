@@ -5,7 +5,8 @@
  * A second thread (`lookout.ts`) checks four times a second that the main thread responds. If not, there are two cases:
  *
  * - The main thread runs JavaScript. The lookout pauses it through the inspector twice a second, to send finished answers, to
- *   tell the node which errand is blocking, and to decline the later ones. After the timeout, the stack goes to the node's log
+ *   tell the node which invocation is blocking, and to decline the later ones. After the timeout, the stack goes to the
+ * node's log
  *   and the process ends.
  * - The main thread is in native code, where it cannot be paused. The lookout ends the process itself, after a time limit that
  *   the main thread keeps in shared memory.
@@ -16,7 +17,7 @@ import { setFlagsFromString } from "node:v8";
 import { Script } from "node:vm";
 import { Worker as Thread } from "node:worker_threads";
 import { isOwn } from "./faults.ts";
-import type { Errand } from "./protocol/messages.ts";
+import type { Invocation } from "./protocol/messages.ts";
 import type { Kind } from "./kind.ts";
 import { placeIn } from "./places.ts";
 import type { Turn } from "./turn.ts";
@@ -51,9 +52,9 @@ export interface Frame {
 interface Patient {
   /** The entity at work, if there is one. */
   readonly current: Turn | undefined;
-  /** Tells the node which errand blocks the others, sends the finished answers, and declines unstarted errands. */
+  /** Tells the node which invocation blocks the others, sends the finished answers, and declines the rest. */
   attend(): void;
-  /** Tells the node that no errand does so any more. */
+  /** Tells the node that no invocation does so any more. */
   free(): void;
   /** Is told where a handler hangs, just before the process ends. */
   late(turn: Turn | undefined, stack: string): void;
@@ -78,8 +79,8 @@ export class Watchdog {
     this.#varies = timeouts.some((timeout) => timeout < this.#longest);
   }
 
-  /** Sets the limit for native code to the longest timeout among the calls of an errand that is about to run. */
-  enter({ calls }: Errand): void {
+  /** Sets the limit for native code to the longest timeout among the calls of an invocation that is about to run. */
+  enter({ calls }: Invocation): void {
     if (!this.#varies) return;
     let limit = 0;
     for (let i = 0; i < calls.length; i++) {

@@ -1,9 +1,10 @@
 /**
- * The worker: takes errands from a node, and answers them. What arrives together is read, run and answered in one go, with
- * one write. Handlers that wait go on when they can; their answers leave together with others of the same turn of the loop.
+ * The worker: takes invocations from a node, and answers them. What arrives together is read, run and answered in one
+ * go, with one write. Handlers that wait go on when they can; their answers leave together with others of the same turn
+ * of the loop.
  */
 import type { Connection } from "./protocol/connection.ts";
-import { Errands } from "./errands.ts";
+import { Invocations } from "./invocations.ts";
 import { whole } from "./faults.ts";
 import { framesOf, writeLine } from "./frames.ts";
 import { describe } from "./hello.ts";
@@ -16,7 +17,7 @@ import type { Surroundings } from "./surroundings.ts";
 import type { Turn } from "./turn.ts";
 import { runInTime, Watchdog } from "./watchdog.ts";
 
-const QUIET = 200; // ms without errands, after which none is on its way any more
+const QUIET = 200; // ms without invocations, after which none is on its way any more
 
 /** Empties a queue of questions, and returns their frames. */
 function takeFrames(name: string, queue: Map<number, string>): string[] {
@@ -27,23 +28,23 @@ function takeFrames(name: string, queue: Map<number, string>): string[] {
 
 /** Serves the connection for kinds. */
 export class Worker extends Session implements Surroundings {
-  protected readonly errands: Errands;
+  protected readonly invocations: Invocations;
   protected readonly questions = new Questions();
   readonly #watchdog: Watchdog;
   readonly #calls = new Map<number, string>(); // questions that leave with the next flush
   readonly #reads = new Map<number, string>(); // reads of entries that leave with the next flush
-  #answers: string[] = []; // to errands; they leave then, too
+  #answers: string[] = []; // to invocations; they leave then, too
   #heard = 0; // when the last message came, or `leave` was sent
   #isBusy = false; // as the node has been told: a handler holds up all others
-  #started = 0; // the number of the latest errand that has come up
+  #started = 0; // the number of the latest invocation that has come up
   #declines = 0; // `decline` messages that the node has not confirmed
-  #declinedAfter = 0; // errands with higher numbers do not start while a decline is unconfirmed
+  #declinedAfter = 0; // invocations with higher numbers do not start while a decline is unconfirmed
 
   /** Serves these kinds. `about` is what `hello` says of the program. */
   constructor(about: object, kinds: ReadonlyMap<string, Kind>, node: Connection) {
     super({ ...about, room: true, kinds: [...kinds.values()].map(describe) }, node);
     this.#watchdog = new Watchdog(kinds);
-    this.errands = new Errands(kinds, this);
+    this.invocations = new Invocations(kinds, this);
   }
 
   override async run(): Promise<string | undefined> {
@@ -68,9 +69,9 @@ export class Worker extends Session implements Surroundings {
   leave(): void {
     if (!this.node.isOpen) return;
     this.node.send('{"leave":[]}');
-    this.#heard = performance.now(); // the node sends errands until it has read `leave`
+    this.#heard = performance.now(); // the node sends invocations until it has read `leave`
     const look = setInterval(() => {
-      if (this.errands.waiting.size > 0 || performance.now() - this.#heard < QUIET) return;
+      if (this.invocations.waiting.size > 0 || performance.now() - this.#heard < QUIET) return;
       clearInterval(look);
       this.#send(); // the last answer may just have come
       this.node.end();
@@ -87,13 +88,13 @@ export class Worker extends Session implements Surroundings {
   protected override hear(message: Message): void {
     switch (message.type) {
       case "do":
-        if (!this.node.isOpen) break; // the node gives unanswered errands to another worker
-        for (const errand of message.errands) {
-          this.#started = errand.number; // before the check, because `attend` can run between any two statements
-          if (this.#declines > 0 && errand.number > this.#declinedAfter) break;
-          this.#watchdog.enter(errand);
-          const answer = this.errands.run(errand, this.#answerLater);
-          if (answer !== undefined) this.answer(errand.number, answer);
+        if (!this.node.isOpen) break; // the node gives unanswered invocations to another worker
+        for (const invocation of message.invocations) {
+          this.#started = invocation.number; // before the check, because `attend` can run between any two statements
+          if (this.#declines > 0 && invocation.number > this.#declinedAfter) break;
+          this.#watchdog.enter(invocation);
+          const answer = this.invocations.run(invocation, this.#answerLater);
+          if (answer !== undefined) this.answer(invocation.number, answer);
         }
         this.#watchdog.leave();
         break;
@@ -104,9 +105,9 @@ export class Worker extends Session implements Surroundings {
         this.questions.answer(message.answers, (...error) => this.refusal(...error));
         break;
       case "cancel":
-        for (const errand of message.numbers) {
-          this.errands.cancel(errand);
-          this.#dropQuestions(errand);
+        for (const invocation of message.numbers) {
+          this.invocations.cancel(invocation);
+          this.#dropQuestions(invocation);
         }
         break;
       default:
@@ -114,20 +115,20 @@ export class Worker extends Session implements Surroundings {
     }
   }
 
-  /** Has the answer to an errand sent, with the next flush. */
-  protected answer(errand: number, answer: string): void {
+  /** Has the answer to an invocation sent, with the next flush. */
+  protected answer(invocation: number, answer: string): void {
     this.#answers.push(answer);
-    if (this.questions.size > 0) this.#dropQuestions(errand);
+    if (this.questions.size > 0) this.#dropQuestions(invocation);
   }
 
-  readonly #answerLater = (errand: number, answer: string): void => {
-    this.answer(errand, answer);
+  readonly #answerLater = (invocation: number, answer: string): void => {
+    this.answer(invocation, answer);
     this.flushSoon();
   };
 
   flush(): void {
     this.#send();
-    if (this.isDismissed && this.errands.waiting.size === 0) this.node.end();
+    if (this.isDismissed && this.invocations.waiting.size === 0) this.node.end();
   }
 
   /** Sends what has gathered: in one frame each, if there is room. */
@@ -139,9 +140,9 @@ export class Worker extends Session implements Surroundings {
     if (messages.length > 0) this.node.send(...messages);
   }
 
-  /** Forgets what an errand has asked, as nobody waits for the answers any more. */
-  #dropQuestions(errand: number): void {
-    this.questions.drop(errand, (n) => this.#calls.delete(n) || this.#reads.delete(n));
+  /** Forgets what an invocation has asked, as nobody waits for the answers any more. */
+  #dropQuestions(invocation: number): void {
+    this.questions.drop(invocation, (n) => this.#calls.delete(n) || this.#reads.delete(n));
   }
 
   // ---- what the watchdog needs ----
@@ -151,9 +152,9 @@ export class Worker extends Session implements Surroundings {
   }
 
   attend(): void {
-    const errand = this.current?.errand;
-    this.#isBusy = errand !== undefined;
-    this.node.send(errand === undefined ? '{"pong":[]}' : `{"busy":[${errand}]}`); // before answers: they bring new errands
+    const invocation = this.current?.invocation;
+    this.#isBusy = invocation !== undefined;
+    this.node.send(invocation === undefined ? '{"pong":[]}' : `{"busy":[${invocation}]}`); // before answers, which bring more
     this.#send();
     if (!this.features.has("decline")) return;
     if (this.#declines++ === 0) this.#declinedAfter = this.#started;
@@ -180,14 +181,14 @@ export class Worker extends Session implements Surroundings {
     let context = span !== undefined ? `,${place ?? null},"${span}"` : place === undefined ? "" : `,${place}`;
     if (turn.passedRoles !== "") context += `${span === undefined ? ",null" : ""},${turn.passedRoles}`;
     this.flushSoon();
-    return this.questions.add(turn.errand, (n) =>
-      this.#calls.set(n, `[${n},${turn.errand},"${key}",${to},"${method}",${request},${timeout}${context}]`),
+    return this.questions.add(turn.invocation, (n) =>
+      this.#calls.set(n, `[${n},${turn.invocation},"${key}",${to},"${method}",${request},${timeout}${context}]`),
     );
   }
 
   read(turn: Turn, query: string): Promise<unknown> {
     this.flushSoon();
-    return this.questions.add(turn.errand, (n) => this.#reads.set(n, `[${n},${turn.errand},${query}]`));
+    return this.questions.add(turn.invocation, (n) => this.#reads.set(n, `[${n},${turn.invocation},${query}]`));
   }
 
   within<T>(turn: Turn, run: () => T): T {
@@ -208,6 +209,6 @@ export class Worker extends Session implements Surroundings {
   }
 
   log(turn: Turn, level: Level, text: string): void {
-    this.node.send(`{"log":[[${turn.errand},${turn.observation.writeLog(level, text)}]]}`);
+    this.node.send(`{"log":[[${turn.invocation},${turn.observation.writeLog(level, text)}]]}`);
   }
 }

@@ -5,9 +5,9 @@ import { z } from "zod";
 import { Entity, log, notFound, table, unavailable } from "../../src/index.ts";
 import { read } from "../../src/values.ts";
 import type { EntityClass } from "../../src/worker/entity.ts";
-import { Errands } from "../../src/worker/errands.ts";
+import { Invocations } from "../../src/worker/invocations.ts";
 import { kindOf } from "../../src/worker/kinds.ts";
-import { type CallFrame, decodeErrand } from "../../src/worker/protocol/messages.ts";
+import { type CallFrame, decodeInvocation } from "../../src/worker/protocol/messages.ts";
 import { NOBODY } from "../../src/worker/surroundings.ts";
 
 type Script = (box: Box) => unknown;
@@ -59,13 +59,15 @@ function invoke(calls: CallFrame[], stored?: Model, cls: EntityClass = Box, stat
     const entries = all.filter(([, value]) => (large += Number(value === LARGE)) <= 4).map((entry) => [...entry, 1]);
     return Promise.resolve({ entries, truncated: large > 4 });
   };
-  const errands = new Errands(new Map([["k", kindOf(cls)]]), {
+  const invocations = new Invocations(new Map([["k", kindOf(cls)]]), {
     ...NOBODY,
     read: answer,
   });
   return new Promise<string>((resolve) => {
     const l: [number, number] = [stored?.first ?? 1, stored?.next ?? 5];
-    const text = errands.run(decodeErrand([1, "k", "a", state, 0, false, calls, { l }]), (_, later) => resolve(later));
+    const text = invocations.run(decodeInvocation([1, "k", "a", state, 0, false, calls, { l }]), (_, later) =>
+      resolve(later),
+    );
     if (text !== undefined) resolve(text);
   }).then((text) => read(text)[1]);
 }

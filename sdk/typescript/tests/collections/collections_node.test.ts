@@ -117,7 +117,7 @@ test("a worker survives a forgotten await, converts entries, and needs the featu
   await node.accept();
   assert.deepEqual(node.hello.kinds[0].collections, [{ name: "seen", type: "table" }]);
   assert.match(String(await node.call("a/1", "lose")), /^failed.*A\.lose reads seen: an `await` is missing/);
-  node.send({ do: [node.errand(2, "a/1", node.request("look"))] });
+  node.send({ do: [node.invocation(2, "a/1", node.request("look"))] });
   let request;
   do [request] = await node.receive("read");
   while (request[1] !== 2);

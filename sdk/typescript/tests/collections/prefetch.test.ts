@@ -3,9 +3,9 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { Entity, log, table, unavailable } from "../../src/index.ts";
 import { read } from "../../src/values.ts";
-import { Errands } from "../../src/worker/errands.ts";
+import { Invocations } from "../../src/worker/invocations.ts";
 import { kindOf } from "../../src/worker/kinds.ts";
-import { type CallFrame, decodeErrand } from "../../src/worker/protocol/messages.ts";
+import { type CallFrame, decodeInvocation } from "../../src/worker/protocol/messages.ts";
 import { NOBODY } from "../../src/worker/surroundings.ts";
 
 const continued: boolean[] = [];
@@ -83,13 +83,15 @@ async function invoke(method: string, ...requests: unknown[]) {
       return { entries: key === "stored" ? [[key, 1, 1]] : [] };
     });
   };
-  const errands = new Errands(new Map([["k", kindOf(Chat)]]), {
+  const invocations = new Invocations(new Map([["k", kindOf(Chat)]]), {
     ...NOBODY,
     read: answer,
   });
   const calls = requests.map((request): CallFrame => ["call", method, request, 0, 1, {}]);
   const text = await new Promise<string>((resolve) => {
-    errands.run(decodeErrand([1, "k", "a", null, 0, false, calls, { lines: [1, 5] }]), (_, text) => resolve(text));
+    invocations.run(decodeInvocation([1, "k", "a", null, 0, false, calls, { lines: [1, 5] }]), (_, text) =>
+      resolve(text),
+    );
   });
   return { replies: (read(text)[1] as unknown[][]).map((result) => result[1]), trips };
 }
@@ -153,12 +155,12 @@ test("the code after a shared read does not run if its call has failed", async (
 test("a worker has a limited number of early reads", () => {
   let reads = 0;
   const around = { ...NOBODY, read: () => new Promise(() => reads++) };
-  const errands = new Errands(new Map([["k", kindOf(Chat)]]), around);
+  const invocations = new Invocations(new Map([["k", kindOf(Chat)]]), around);
   const calls = Array.from({ length: 64 }, (_, i): CallFrame => ["call", "say", { id: `k${i}` }, 0, 1, {}]);
-  const run = (n: number) => errands.run(decodeErrand([n, "k", `e${n}`, null, 0, false, calls, {}]), () => {});
+  const run = (n: number) => invocations.run(decodeInvocation([n, "k", `e${n}`, null, 0, false, calls, {}]), () => {});
   for (const n of [1, 2, 3, 4]) run(n);
   assert.equal(reads, 4 + 128);
-  errands.cancel(1);
+  invocations.cancel(1);
   run(5);
   assert.equal(reads, 4 + 128 + 64);
 });

@@ -24,13 +24,13 @@ test("each refusal has a cause", async (t) => {
   assert.deepEqual((await node.call("gig/g", "hang"))[3], { reason: "FAULT" });
   assert.equal((await node.call("gig/g", "large"))[3].application.code, "sold_out");
 
-  node.send({ do: [node.errand(1, "fan/a", node.request("relay", { method: "book" }))] });
+  node.send({ do: [node.invocation(1, "fan/a", node.request("relay", { method: "book" }))] });
   const cause = { reason: "APPLICATION", refused_by: "gig/g", application: { message: "no", ...APPLICATION } };
   node.send({ answer: [[(await node.receive("call"))[0][0], "FAILED_PRECONDITION", "sold out", cause]] });
   assert.deepEqual((await node.receive("done"))[0][1], [[...SOLD_OUT, { ...cause, passed_on: true }]]);
 
   await t.test("data that cannot be passed on costs only itself", async () => {
-    node.send({ do: [node.errand(1, "fan/a", node.request("relay", { method: "book" }))] });
+    node.send({ do: [node.invocation(1, "fan/a", node.request("relay", { method: "book" }))] });
     const odd = '{"reason":"APPLICATION","application":{"message":"no","code":"odd","data":1e999}}';
     node.send(`{"answer":[[${(await node.receive("call"))[0][0]},"NOT_FOUND","no",${odd}]]}`);
     assert.deepEqual((await node.receive("done"))[0][1][0][3].application, { message: "no", code: "odd" });

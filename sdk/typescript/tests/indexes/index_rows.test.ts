@@ -3,13 +3,13 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { runInThisContext } from "node:vm";
 import { Entity, index, log, policy } from "../../src/index.ts";
-import { Errands } from "../../src/worker/errands.ts";
+import { Invocations } from "../../src/worker/invocations.ts";
 import type { State } from "../../src/worker/fields.ts";
 import { describe } from "../../src/worker/hello.ts";
 import type { Kind } from "../../src/worker/kind.ts";
 import { kindOf } from "../../src/worker/kinds.ts";
 import { parentWarnings } from "../../src/worker/policy/parents.ts";
-import { type CallFrame, decodeErrand } from "../../src/worker/protocol/messages.ts";
+import { type CallFrame, decodeInvocation } from "../../src/worker/protocol/messages.ts";
 import { NOBODY } from "../../src/worker/surroundings.ts";
 
 /** Returns the kind of a class with this body, which no compiler has changed. `base` is added to its base class. */
@@ -34,8 +34,8 @@ const only = (group: string) => [[[group], [null], { v: null }]];
 const groups = (n: number) => Array.from({ length: n }, (_, i) => String(i));
 
 function invoke(kind: Kind, state: State | null, ...calls: CallFrame[]): any[][] {
-  const errands = new Errands(new Map([["k", kind]]), { ...NOBODY, failed() {} });
-  return JSON.parse(errands.run(decodeErrand([1, "k", "7", state, 0, false, calls]), () => {})!)[1];
+  const invocations = new Invocations(new Map([["k", kind]]), { ...NOBODY, failed() {} });
+  return JSON.parse(invocations.run(decodeInvocation([1, "k", "7", state, 0, false, calls]), () => {})!)[1];
 }
 
 const rowsOf = (...all: Parameters<typeof invoke>) => invoke(...all).map((result) => result[4]);

@@ -1,4 +1,4 @@
-/** A worker without the package: it reads errands, and answers with the states as they were. */
+/** A worker without the package: it reads invocations, and answers with the states as they were. */
 import { connect } from "node:net";
 
 const link = connect(process.env.TROUPE_WORKER_SOCKET);
@@ -16,8 +16,8 @@ link.on("data", (data) => {
   rest = rest.length === 0 ? data : Buffer.concat([rest, data]);
   while (rest.length >= 4 && rest.length >= 4 + rest.readUInt32BE()) {
     const end = 4 + rest.readUInt32BE();
-    const { do: errands = [] } = JSON.parse(rest.toString("utf8", 4, end));
+    const { do: invocations = [] } = JSON.parse(rest.toString("utf8", 4, end));
     rest = rest.subarray(end);
-    send({ done: errands.map((errand) => [errand[0], errand[6].map(() => ["volatile", 0, errand[3], []])]) });
+    send({ done: invocations.map((invocation) => [invocation[0], invocation[6].map(() => ["volatile", 0, invocation[3], []])]) });
   }
 });

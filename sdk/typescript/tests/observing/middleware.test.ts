@@ -17,9 +17,9 @@ import {
 } from "../../src/index.ts";
 import { layersOf } from "../../src/middleware/api.ts";
 import { World } from "../../src/test/index.ts";
-import { Errands } from "../../src/worker/errands.ts";
+import { Invocations } from "../../src/worker/invocations.ts";
 import { kindOf } from "../../src/worker/kinds.ts";
-import { type CallFrame, decodeErrand } from "../../src/worker/protocol/messages.ts";
+import { type CallFrame, decodeInvocation } from "../../src/worker/protocol/messages.ts";
 import { NOBODY } from "../../src/worker/surroundings.ts";
 import { Turn } from "../../src/worker/turn.ts";
 import { until } from "../children.ts";
@@ -257,8 +257,8 @@ test("the async resources of a call are destroyed", async (t) => {
   }).enable();
   t.after(() => hook.disable());
   const around = { ...NOBODY, layers: [recording([])] };
-  const errand = decodeErrand([1, "box", "1", null, 0, false, [["call", "add", "", 0, 1, {}]]]);
-  new Errands(new Map([["box", kindOf(Box)]]), around).run(errand, () => {});
+  const invocation = decodeInvocation([1, "box", "1", null, 0, false, [["call", "add", "", 0, 1, {}]]]);
+  new Invocations(new Map([["box", kindOf(Box)]]), around).run(invocation, () => {});
   assert.notEqual(alive.size, 0);
   setFlagsFromString("--expose-gc");
   await until(() => (runInNewContext("gc()"), alive.size === 0), "the destroy hooks");
@@ -279,8 +279,8 @@ test("an async around's late error in a synchronous hook is logged", async (t) =
 test("batches remain, and a failure gets a note", () => {
   const calls = ["", "", "", "throw"].map((how, i): CallFrame => ["call", "add", how, 0, 1, { joins: i === 2 }]);
   const seen: CallInfo[] = [];
-  const errands = new Errands(new Map([["box", kindOf(Box)]]), { ...NOBODY, layers: [recording(seen)] });
-  const done = errands.run(decodeErrand([1, "box", "1", null, 0, false, calls]), () => {})!;
+  const invocations = new Invocations(new Map([["box", kindOf(Box)]]), { ...NOBODY, layers: [recording(seen)] });
+  const done = invocations.run(decodeInvocation([1, "box", "1", null, 0, false, calls]), () => {})!;
   const [, results, [[index, { error }]]] = JSON.parse(done);
   assert.deepEqual(
     results.map(([verdict]: string[]) => verdict),

@@ -4,9 +4,9 @@ import { test } from "node:test";
 import * as api from "@opentelemetry/api";
 import { Entity, traceWith } from "../../src/index.ts";
 import { tracedCall } from "../../src/tracing/span.ts";
-import { Errands } from "../../src/worker/errands.ts";
+import { Invocations } from "../../src/worker/invocations.ts";
 import { kindOf } from "../../src/worker/kinds.ts";
-import { type CallFrame, decodeErrand } from "../../src/worker/protocol/messages.ts";
+import { type CallFrame, decodeInvocation } from "../../src/worker/protocol/messages.ts";
 import { NOBODY } from "../../src/worker/surroundings.ts";
 
 let recorded: any;
@@ -46,7 +46,7 @@ test("a note has the span of a presence hook only if that is the only one, and h
       if (user === "bad") throw new RangeError("bug");
     }
   }
-  const errands = new Errands(new Map([["room", kindOf(Room)]]), NOBODY);
+  const invocations = new Invocations(new Map([["room", kindOf(Room)]]), NOBODY);
   const cases: [users: string[], members: string[]][] = [
     [["ann"], ["span"]],
     [["ann", "bob"], []],
@@ -56,8 +56,8 @@ test("a note has the span of a presence hook only if that is the only one, and h
   ];
   for (const [users, members] of cases) {
     const call: CallFrame = ["watchers", "", { users, partial: false }, 0, 1, {}];
-    const errand = decodeErrand([1, "room", "1", null, 0, false, [call]]);
-    const answer = await new Promise<string>((resolve) => errands.run(errand, (_, text) => resolve(text)));
+    const invocation = decodeInvocation([1, "room", "1", null, 0, false, [call]]);
+    const answer = await new Promise<string>((resolve) => invocations.run(invocation, (_, text) => resolve(text)));
     const [, [[verdict]], notes] = JSON.parse(answer);
     assert.deepEqual([verdict, Object.keys(notes?.[0][1] ?? {})], ["durable", members], users.join());
   }

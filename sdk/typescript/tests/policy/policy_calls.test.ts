@@ -5,11 +5,11 @@ import { setFlagsFromString } from "node:v8";
 import { runInNewContext } from "node:vm";
 import { type Calls, Entity, policy, table, unavailable } from "../../src/index.ts";
 import type { EntityClass } from "../../src/worker/entity.ts";
-import { Errands } from "../../src/worker/errands.ts";
+import { Invocations } from "../../src/worker/invocations.ts";
 import type { State } from "../../src/worker/fields.ts";
 import { kindOf } from "../../src/worker/kinds.ts";
 import { parentWarnings } from "../../src/worker/policy/parents.ts";
-import { type CallFrame, decodeErrand, type Extra } from "../../src/worker/protocol/messages.ts";
+import { type CallFrame, decodeInvocation, type Extra } from "../../src/worker/protocol/messages.ts";
 import { NOBODY } from "../../src/worker/surroundings.ts";
 import { until } from "../children.ts";
 import { Booking, Org } from "./kinds.ts";
@@ -39,10 +39,10 @@ async function invoke(cls: EntityClass, state: State | null, ...calls: CallFrame
     return { entries: key in MEMBERS ? [[key, MEMBERS[key], 0]] : [] };
   };
   const failed = (_: unknown, thrown: unknown) => void faults.push(String(thrown));
-  const errands = new Errands(new Map([["k", kindOf(cls)]]), { ...NOBODY, read, failed });
+  const invocations = new Invocations(new Map([["k", kindOf(cls)]]), { ...NOBODY, read, failed });
   let atOnce: string | undefined;
   const later = new Promise<string>((resolve) => {
-    atOnce = errands.run(decodeErrand([1, "k", "7", state, 0, false, calls]), (_, answer) => resolve(answer));
+    atOnce = invocations.run(decodeInvocation([1, "k", "7", state, 0, false, calls]), (_, answer) => resolve(answer));
   });
   const results: any[][] = JSON.parse(atOnce ?? (await later))[1];
   return { results, verdicts: results.map(([verdict]) => verdict), trips, faults, hasWaited: atOnce === undefined };

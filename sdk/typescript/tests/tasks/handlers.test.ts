@@ -3,28 +3,28 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { type Call, type Calls, Entity, onUnwatch, onWatch, type When } from "../../src/index.ts";
 import type { EntityClass } from "../../src/worker/entity.ts";
-import { Errands } from "../../src/worker/errands.ts";
+import { Invocations } from "../../src/worker/invocations.ts";
 import type { State } from "../../src/worker/fields.ts";
 import { kindOf } from "../../src/worker/kinds.ts";
-import { type CallFrame, decodeErrand } from "../../src/worker/protocol/messages.ts";
+import { type CallFrame, decodeInvocation } from "../../src/worker/protocol/messages.ts";
 import { NOBODY } from "../../src/worker/surroundings.ts";
 
 function worker(cls: EntityClass) {
   const timeouts: (() => void)[] = [];
   const after = (_: number, expire: () => void) => (timeouts.push(expire), () => {});
-  const errands = new Errands(new Map([["a", kindOf(cls)]]), { ...NOBODY, after });
+  const invocations = new Invocations(new Map([["a", kindOf(cls)]]), { ...NOBODY, after });
   const run = (state: State | null, type: string, name = "", request: unknown = null, extra = {}) =>
     new Promise<any[]>((resolve) => {
       const done = (_: number, text?: string) => text && resolve(JSON.parse(text)[1][0]);
       done(
         1,
-        errands.run(
-          decodeErrand([1, "a", "1", structuredClone(state), 0, false, [[type, name, request, 0, 1, extra]]]),
+        invocations.run(
+          decodeInvocation([1, "a", "1", structuredClone(state), 0, false, [[type, name, request, 0, 1, extra]]]),
           done,
         ),
       );
     });
-  return { run, errands, timeouts };
+  return { run, invocations, timeouts };
 }
 
 class Room extends Entity {
@@ -107,8 +107,8 @@ test("code that a call has left running does not act as the next call", async ()
     }
   }
   const by = (name: string, method: string): CallFrame => ["call", method, null, 0, 1, {}, { name, proof: "jwt" }];
-  worker(Hasty).errands.run(
-    decodeErrand([1, "a", "1", null, 0, false, [by("ann", "leave"), by("bob", "hold")]]),
+  worker(Hasty).invocations.run(
+    decodeInvocation([1, "a", "1", null, 0, false, [by("ann", "leave"), by("bob", "hold")]]),
     () => {},
   );
   assert.match(await seen, /Hasty was used after its call finished/);
@@ -133,14 +133,14 @@ for (const [when, second, earlier, extra] of [
         return waits ? seen.then(() => {}) : undefined;
       }
     }
-    const { run, errands } = worker(Hasty);
+    const { run, invocations } = worker(Hasty);
     for (const waits of earlier) await run(null, "call", "hold", waits);
     const calls: CallFrame[] = [
       ["call", "leave", null, 0, 1, {}, { name: "ann", proof: "jwt" }],
       ["call", "hold", true, 0, 2, extra, second === 0 ? 0 : { name: second, proof: "jwt" }],
     ];
     const answer = await new Promise<string>((resolve) => {
-      errands.run(decodeErrand([1, "a", "1", { log: [] }, 0, false, calls]), (_, text) => resolve(text));
+      invocations.run(decodeInvocation([1, "a", "1", { log: [] }, 0, false, calls]), (_, text) => resolve(text));
     });
     assert.match(await seen, /Hasty was used after its call finished/);
     assert.deepEqual(JSON.parse(answer)[1][1][2], { log: ["left", second || "ann"] });
@@ -253,13 +253,13 @@ test("again can be set for a single call", async () => {
 });
 
 test("a timeout or cancel aborts the signal, even if it is read later", async () => {
-  const { run, errands, timeouts } = worker(Job);
+  const { run, invocations, timeouts } = worker(Job);
   const result = run(null, "call", "hang");
   const { signal } = lastCall;
   assert.equal(signal.aborted, false);
   timeouts[0]!();
   assert.deepEqual([(await result)[1], signal.aborted], ["DEADLINE_EXCEEDED", true]);
   void run(null, "call", "hang");
-  errands.cancel(1);
+  invocations.cancel(1);
   assert.ok(lastCall.signal.aborted);
 });

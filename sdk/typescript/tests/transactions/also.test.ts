@@ -3,10 +3,10 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { type Calls, Entity, notFound } from "../../src/index.ts";
 import type { EntityClass } from "../../src/worker/entity.ts";
-import { Errands } from "../../src/worker/errands.ts";
+import { Invocations } from "../../src/worker/invocations.ts";
 import { describe } from "../../src/worker/hello.ts";
 import { kindOf } from "../../src/worker/kinds.ts";
-import { type CallFrame, decodeErrand } from "../../src/worker/protocol/messages.ts";
+import { type CallFrame, decodeInvocation } from "../../src/worker/protocol/messages.ts";
 import { NOBODY } from "../../src/worker/surroundings.ts";
 
 let handler: (self: Shop) => unknown;
@@ -51,7 +51,7 @@ const also = (self: Shop): unknown => self.also(Shop, "2").add();
 function worker(cls: EntityClass = Shop) {
   const asked: string[] = [];
   const faults: unknown[] = [];
-  const errands = new Errands(new Map([["a", kindOf(cls)]]), {
+  const invocations = new Invocations(new Map([["a", kindOf(cls)]]), {
     ...NOBODY,
     ask: (_, to) => Promise.resolve(asked.push(to)),
     failed: (_, thrown) => faults.push(thrown),
@@ -59,7 +59,7 @@ function worker(cls: EntityClass = Shop) {
   const run = (...calls: CallFrame[]) =>
     new Promise<any[][]>((resolve) => {
       const done = (_: number, text?: string) => text && resolve(JSON.parse(text)[1]);
-      done(1, errands.run(decodeErrand([1, "a", "1", null, 0, false, calls]), done));
+      done(1, invocations.run(decodeInvocation([1, "a", "1", null, 0, false, calls]), done));
     });
   return { run, asked, faults };
 }

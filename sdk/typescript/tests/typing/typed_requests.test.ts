@@ -9,11 +9,11 @@ import type { Shape } from "../../src/shapes/shape.ts";
 import { World } from "../../src/test/index.ts";
 import { read, write } from "../../src/values.ts";
 import type { EntityClass } from "../../src/worker/entity.ts";
-import { Errands } from "../../src/worker/errands.ts";
+import { Invocations } from "../../src/worker/invocations.ts";
 import type { State } from "../../src/worker/fields.ts";
 import { describe as hello } from "../../src/worker/hello.ts";
 import { kindOf } from "../../src/worker/kinds.ts";
-import { decodeErrand } from "../../src/worker/protocol/messages.ts";
+import { decodeInvocation } from "../../src/worker/protocol/messages.ts";
 import { NOBODY } from "../../src/worker/surroundings.ts";
 import { applyTypes } from "../../src/worker/typing/typing.ts";
 import { needs } from "../node.ts";
@@ -23,10 +23,14 @@ applyTypes([kindOf(Echo), kindOf(Planner)], [parse, render]);
 
 /** Runs one call, and returns its result. */
 async function run(cls: EntityClass, type: string, name: string, request: unknown, state: State | null = null) {
-  const errands = new Errands(new Map([["k", kindOf(cls)]]), { ...NOBODY, after: () => () => {}, failed: () => {} });
-  const errand = decodeErrand([1, "k", "7", state, 0, false, [[type, name, request ?? null, 0, 1, {}]]]);
+  const invocations = new Invocations(new Map([["k", kindOf(cls)]]), {
+    ...NOBODY,
+    after: () => () => {},
+    failed: () => {},
+  });
+  const invocation = decodeInvocation([1, "k", "7", state, 0, false, [[type, name, request ?? null, 0, 1, {}]]]);
   const answer = await new Promise<string>((resolve) => {
-    const atOnce = errands.run(errand, (_, later) => resolve(later));
+    const atOnce = invocations.run(invocation, (_, later) => resolve(later));
     if (atOnce !== undefined) resolve(atOnce);
   });
   return read(answer)[1][0] as any[];

@@ -2,10 +2,10 @@
 import assert from "node:assert/strict";
 import { beforeEach, test } from "node:test";
 import { Entity, Refused } from "../../src/index.ts";
-import { Errands } from "../../src/worker/errands.ts";
+import { Invocations } from "../../src/worker/invocations.ts";
 import { SURELY_FITS } from "../../src/worker/frames.ts";
 import { kindOf } from "../../src/worker/kinds.ts";
-import { type CallFrame, decodeErrand } from "../../src/worker/protocol/messages.ts";
+import { type CallFrame, decodeInvocation } from "../../src/worker/protocol/messages.ts";
 import { NOBODY } from "../../src/worker/surroundings.ts";
 
 const EMPTY: number[] = [];
@@ -56,7 +56,7 @@ class List extends Entity {
   }
 }
 
-const errands = new Errands(new Map([["list", kindOf(List)]]), { ...NOBODY, after: () => () => {} });
+const invocations = new Invocations(new Map([["list", kindOf(List)]]), { ...NOBODY, after: () => () => {} });
 
 /** Runs methods, of which those with a `+` may join their predecessor. */
 async function run(methods: string): Promise<any[][]> {
@@ -64,7 +64,7 @@ async function run(methods: string): Promise<any[][]> {
     .split(" ")
     .map((name): CallFrame => ["call", name.replace("+", ""), null, 0, 1, name[0] === "+" ? { joins: true } : {}]);
   const answer = await new Promise<string>((resolve) => {
-    const text = errands.run(decodeErrand([1, "list", "1", { items: [] }, 0, false, calls]), (_, later) =>
+    const text = invocations.run(decodeInvocation([1, "list", "1", { items: [] }, 0, false, calls]), (_, later) =>
       resolve(later),
     );
     if (text !== undefined) resolve(text);

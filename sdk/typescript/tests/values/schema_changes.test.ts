@@ -3,16 +3,16 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { z } from "zod";
 import { Entity, type EntityClass } from "../../src/worker/entity.ts";
-import { Errands } from "../../src/worker/errands.ts";
+import { Invocations } from "../../src/worker/invocations.ts";
 import type { State } from "../../src/worker/fields.ts";
 import { kindOf } from "../../src/worker/kinds.ts";
-import { type CallFrame, decodeErrand } from "../../src/worker/protocol/messages.ts";
+import { type CallFrame, decodeInvocation } from "../../src/worker/protocol/messages.ts";
 import { NOBODY } from "../../src/worker/surroundings.ts";
 
 /** Returns the result of the last call. */
 function run(cls: EntityClass, state: State | null, ...calls: CallFrame[]): any[] {
-  const errands = new Errands(new Map([["k", kindOf(cls)]]), NOBODY);
-  return JSON.parse(errands.run(decodeErrand([1, "k", "a", state, 0, false, calls]), () => {})!)[1].at(-1);
+  const invocations = new Invocations(new Map([["k", kindOf(cls)]]), NOBODY);
+  return JSON.parse(invocations.run(decodeInvocation([1, "k", "a", state, 0, false, calls]), () => {})!)[1].at(-1);
 }
 
 const ADD: CallFrame = ["call", "add", null, 0, 1, {}];

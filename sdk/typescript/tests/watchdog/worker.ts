@@ -26,5 +26,5 @@ export async function withWorker(command: string[], run: (node: Node) => Promise
 }
 
 export function start(node: Node, method: string): void {
-  node.send({ do: [node.errand(1, "blocker/a", node.request(method))] });
+  node.send({ do: [node.invocation(1, "blocker/a", node.request(method))] });
 }

@@ -233,7 +233,7 @@ static void a_kind_in_a_worker(void **state)
     char why[WORKER_WHY_BYTES];
     arena_init(&arena, 0, 0);
     assert_int_equal(
-        worker_hello_read(&arena, troupe_bytes_of(HELLO), &errand_callbacks, &hello, why), 0);
+        worker_hello_read(&arena, troupe_bytes_of(HELLO), &invocation_callbacks, &hello, why), 0);
     check_all(&hello);
     arena_close(&arena);
 }

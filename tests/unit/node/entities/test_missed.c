@@ -111,7 +111,7 @@ static void an_event_that_fails_in_a_worker_is_told_by_the_one_that_waits(void *
     char why[WORKER_WHY_BYTES];
     arena_init(&arena, 0, 0);
     assert_int_equal(
-        worker_hello_read(&arena, troupe_bytes_of(HELLO), &errand_callbacks, &hello, why), 0);
+        worker_hello_read(&arena, troupe_bytes_of(HELLO), &invocation_callbacks, &hello, why), 0);
     open_active(&hello);
     from_worker("{\"hello\":" HELLO "}");
     subscribe("news", false);

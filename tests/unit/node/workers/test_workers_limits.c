@@ -1,5 +1,5 @@
-/* Errands find a worker: limits of what is sent ahead of a worker, the time that one has to
- * leave, and errands that were with a worker which has died. */
+/* Invocations find a worker: limits of what is sent ahead of a worker, the time that one has to
+ * leave, and invocations that were with a worker which has died. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -12,7 +12,7 @@
 
 #include "node/workers/workers.h"
 
-enum { ERRANDS = 200, SLOTS = 128, MIB = 1 << 20, TIMEOUT_MS = 2000 };
+enum { INVOCATIONS = 200, SLOTS = 128, MIB = 1 << 20, TIMEOUT_MS = 2000 };
 
 static struct {
     struct arena arena;
@@ -21,18 +21,19 @@ static struct {
     struct workers ws;
     struct worker_hello hello;
     const struct worker_hello *programs[1];
-    struct errand errands[ERRANDS];
-    size_t state_bytes; /* of each errand */
-    uint8_t calls_n;    /* in each errand; 0: one */
+    struct invocation invocations[INVOCATIONS];
+    size_t state_bytes; /* of each invocation */
+    uint8_t calls_n;    /* in each invocation; 0: one */
     uint32_t answered_n, declined_n;
     uint32_t results_n; /* of the last answer */
-    const struct errand *blamed;
-    uint32_t said_n; /* warnings about the first errand */
+    const struct invocation *blamed;
+    uint32_t said_n; /* warnings about the first invocation */
 } t;
 
-/* ---- whose errands they are ---- */
+/* ---- whose invocations they are ---- */
 
-static bool write_errand(void *owner, struct errand *r, struct json_text *text, uint64_t *time_ms)
+static bool write_invocation(void *owner, struct invocation *r, struct json_text *text,
+                             uint64_t *time_ms)
 {
     static char state[2 * MIB];
     (void)owner;
@@ -43,37 +44,38 @@ static bool write_errand(void *owner, struct errand *r, struct json_text *text, 
     return true;
 }
 
-static void answered(void *owner, struct errand *r, struct errand_result *results, uint32_t n)
+static void answered(void *owner, struct invocation *r, struct invocation_result *results,
+                     uint32_t n)
 {
     (void)owner, (void)r, (void)results;
     t.answered_n++;
     t.results_n = n;
 }
 
-static void declined(void *owner, struct errand *r)
+static void declined(void *owner, struct invocation *r)
 {
     (void)owner, (void)r;
     t.declined_n++;
 }
 
-static bool asks(void *owner, struct errand *r, uint64_t number, struct json_scan *s)
+static bool asks(void *owner, struct invocation *r, uint64_t number, struct json_scan *s)
 {
     (void)owner, (void)r, (void)number, (void)s;
     return true;
 }
 
-static void failed(void *owner, struct errand *r, enum errand_failure why)
+static void failed(void *owner, struct invocation *r, enum invocation_failure why)
 {
     (void)owner;
-    assert_int_equal(why, ERRAND_DEADLY);
+    assert_int_equal(why, INVOCATION_DEADLY);
     assert_null(t.blamed);
     t.blamed = r;
 }
 
-static void says(void *owner, struct errand *r, struct application_line *line)
+static void says(void *owner, struct invocation *r, struct application_line *line)
 {
     (void)owner, (void)line;
-    t.said_n += r == &t.errands[0];
+    t.said_n += r == &t.invocations[0];
 }
 
 /* ---- the worker ---- */
@@ -167,15 +169,15 @@ static int set_up(void **state)
     effects_set_time(&t.fx, (struct runtime_time){.mono_ns = NS_PER_S, .wall_ms = 1});
     t.ws.self = &t.self;
     t.ws.fx = &t.fx;
-    t.ws.owner = (struct errand_owner){.write = write_errand,
-                                       .answered = answered,
-                                       .declined = declined,
-                                       .failed = failed,
-                                       .asks = asks,
-                                       .says = says};
+    t.ws.owner = (struct invocation_owner){.write = write_invocation,
+                                           .answered = answered,
+                                           .declined = declined,
+                                           .failed = failed,
+                                           .asks = asks,
+                                           .says = says};
     assert_int_equal(workers_init(&t.ws), 0);
-    for (size_t i = 0; i < ERRANDS; i++)
-        errand_init(&t.errands[i]);
+    for (size_t i = 0; i < INVOCATIONS; i++)
+        invocation_init(&t.invocations[i]);
     begin(1);
     return 0;
 }
@@ -192,15 +194,15 @@ static int tear_down(void **state)
 static void ask_all(size_t state_bytes)
 {
     t.state_bytes = state_bytes;
-    for (size_t i = 0; i < ERRANDS; i++)
-        errand_ask(&t.ws, &t.errands[i]);
+    for (size_t i = 0; i < INVOCATIONS; i++)
+        invocation_ask(&t.ws, &t.invocations[i]);
     for (int i = 0; i < 10; i++) /* a frame waits a moment behind others */
         pass(2);
 }
 
 /* ---- what is sent ahead ---- */
 
-static void small_errands_fill_the_slots(void **state)
+static void small_invocations_fill_the_slots(void **state)
 {
     (void)state;
     ask_all(100);
@@ -232,7 +234,7 @@ static void large_ones_wait_for_answers(void **state)
     ask_all(MIB);
     assert_int_equal(t.ws.programs[0].out_n, 4);
     assert_int_equal(take(WORKER_FRAME, "{\"do\":"), 4);
-    answer(t.errands[0].number);
+    answer(t.invocations[0].number);
     pass(2);
     assert_int_equal(t.answered_n, 1);
     assert_int_equal(t.ws.programs[0].out_n, 4);
@@ -246,31 +248,32 @@ static void whoever_has_answered_all_is_not_kept_waiting(void **state)
     for (int i = 0; i < 10; i++) {
         char text[80];
         for (size_t k = 0; k < 2; k++) {
-            errand_ask(&t.ws, &t.errands[k]);
+            invocation_ask(&t.ws, &t.invocations[k]);
             pass(0);
         }
         assert_int_equal(take(WORKER_FRAME, "{\"do\":"), 2);
-        errand_ask(&t.ws, &t.errands[2]);
+        invocation_ask(&t.ws, &t.invocations[2]);
         pass(0);
         assert_int_equal(take(WORKER_FRAME, "{\"do\":"), 0); /* a third one waits */
         snprintf(text, sizeof text, "{\"done\":[[%llu,[]],[%llu,[]]]}",
-                 (unsigned long long)t.errands[0].number, (unsigned long long)t.errands[1].number);
+                 (unsigned long long)t.invocations[0].number,
+                 (unsigned long long)t.invocations[1].number);
         hear(WORKER_FRAME, text);
         pass(0);
         assert_int_equal(take(WORKER_FRAME, "{\"do\":"), 1);
-        answer(t.errands[2].number);
+        answer(t.invocations[2].number);
         pass(2);
     }
 }
 
-/* ---- errands whose worker has died ---- */
+/* ---- invocations whose worker has died ---- */
 
 static void who_leaves_gets_none_of_them(void **state)
 {
     uint64_t first, second;
     (void)state;
     begin(2);
-    errand_ask(&t.ws, &t.errands[0]);
+    invocation_ask(&t.ws, &t.invocations[0]);
     pass(2);
     assert_int_equal(take_for(&first, WORKER_FRAME, "{\"do\":"), 1);
     hear_from(3 - first, WORKER_FRAME, "{\"leave\":[]}");
@@ -288,8 +291,8 @@ static void they_are_asked_one_by_one(void **state)
 {
     uint64_t worker;
     (void)state;
-    errand_ask(&t.ws, &t.errands[0]);
-    errand_ask(&t.ws, &t.errands[1]);
+    invocation_ask(&t.ws, &t.invocations[0]);
+    invocation_ask(&t.ws, &t.invocations[1]);
     pass(2);
     hear(WORKER_GONE, "");
     begin(2);
@@ -298,14 +301,15 @@ static void they_are_asked_one_by_one(void **state)
     pass(2);
     assert_int_equal(take_for(&worker, WORKER_FRAME, "{\"do\":"), 1);
     assert_int_equal(t.ws.programs[0].out_n, 1);
-    errand_ask(&t.ws, &t.errands[2]);
+    invocation_ask(&t.ws, &t.invocations[2]);
     pass(2);
     uint64_t other;
     assert_int_equal(take_for(&other, WORKER_FRAME, "{\"do\":"), 1);
     assert_int_not_equal(other, worker);
     for (size_t i = 0; i < 2; i++) {
         char text[64];
-        uint64_t number = t.errands[i].number != 0 ? t.errands[i].number : t.errands[1].number;
+        uint64_t number =
+            t.invocations[i].number != 0 ? t.invocations[i].number : t.invocations[1].number;
         snprintf(text, sizeof text, "{\"done\":[[%llu,[]]]}", (unsigned long long)number);
         hear_from(worker, WORKER_FRAME, text);
         pass(2);
@@ -315,38 +319,39 @@ static void they_are_asked_one_by_one(void **state)
     assert_int_equal(t.ws.programs[0].out_n, 1);
 }
 
-/* Has the first errand's handler ask another entity, in this worker. */
+/* Has the first invocation's handler ask another entity, in this worker. */
 static void ask_another(uint64_t worker)
 {
     char text[64];
-    snprintf(text, sizeof text, "{\"call\":[[1,%llu]]}", (unsigned long long)t.errands[0].number);
+    snprintf(text, sizeof text, "{\"call\":[[1,%llu]]}",
+             (unsigned long long)t.invocations[0].number);
     hear_from(worker, WORKER_FRAME, text);
     pass(2);
 }
 
 static void expect_with_worker(bool first, bool second, bool third)
 {
-    assert_int_equal(t.errands[0].worker != NULL, first);
-    assert_int_equal(t.errands[1].worker != NULL, second);
-    assert_int_equal(t.errands[2].worker != NULL, third);
+    assert_int_equal(t.invocations[0].worker != NULL, first);
+    assert_int_equal(t.invocations[1].worker != NULL, second);
+    assert_int_equal(t.invocations[2].worker != NULL, third);
 }
 
-/* An errand that waits for another entity may wait for the errand that is next. */
+/* An invocation that waits for another entity may wait for the invocation that is next. */
 static void who_waits_lets_the_next_one_in(void **state)
 {
     (void)state;
-    errand_ask(&t.ws, &t.errands[0]);
-    errand_ask(&t.ws, &t.errands[1]);
+    invocation_ask(&t.ws, &t.invocations[0]);
+    invocation_ask(&t.ws, &t.invocations[1]);
     pass(2);
     hear(WORKER_GONE, "");
     begin(2);
-    errand_ask(&t.ws, &t.errands[2]); /* nobody suspects this one */
+    invocation_ask(&t.ws, &t.invocations[2]); /* nobody suspects this one */
     pass(2);
     expect_with_worker(true, false, false);
     ask_another(2);
     expect_with_worker(true, true, false);
-    workers_answer(&t.ws, &t.errands[0], 1, (struct rpc_error){.text = troupe_bytes_of("1")});
-    answer_from(2, t.errands[1].number);
+    workers_answer(&t.ws, &t.invocations[0], 1, (struct rpc_error){.text = troupe_bytes_of("1")});
+    answer_from(2, t.invocations[1].number);
     pass(2);
     expect_with_worker(true, false, false); /* the first one runs again */
     ask_another(2);
@@ -356,29 +361,29 @@ static void who_waits_lets_the_next_one_in(void **state)
 static void who_waits_is_not_to_blame(void **state)
 {
     (void)state;
-    errand_ask(&t.ws, &t.errands[0]);
-    errand_ask(&t.ws, &t.errands[1]);
+    invocation_ask(&t.ws, &t.invocations[0]);
+    invocation_ask(&t.ws, &t.invocations[1]);
     pass(2);
     hear(WORKER_GONE, "");
     for (uint64_t worker = 2; worker < 4; worker++) {
         assert_null(t.blamed);
         begin(worker);
         pass(2);
-        if (t.errands[0].worker != NULL)
+        if (t.invocations[0].worker != NULL)
             ask_another(worker);
         expect_with_worker(true, true, false);
         hear_from(worker, WORKER_GONE, "");
     }
-    assert_ptr_equal(t.blamed, &t.errands[1]);
+    assert_ptr_equal(t.blamed, &t.invocations[1]);
 }
 
-/* Errands that take long run side by side in the end, unless that has ended a worker. */
+/* Invocations that take long run side by side in the end, unless that has ended a worker. */
 static void they_are_alone_for_a_while(void **state)
 {
     static const uint64_t alone_ms[] = {50, 200};
     (void)state;
-    errand_ask(&t.ws, &t.errands[0]);
-    errand_ask(&t.ws, &t.errands[1]);
+    invocation_ask(&t.ws, &t.invocations[0]);
+    invocation_ask(&t.ws, &t.invocations[1]);
     pass(2);
     hear(WORKER_GONE, "");
     for (uint64_t i = 0; i < 2; i++) {
@@ -404,22 +409,22 @@ static void wait_looks(uint32_t n)
         pass(100);
 }
 
-static void decline_after(const struct errand *r)
+static void decline_after(const struct invocation *r)
 {
     char text[64];
     snprintf(text, sizeof text, "{\"decline\":[%llu]}", (unsigned long long)r->number);
     hear(WORKER_FRAME, text);
 }
 
-/* The first errand blocks the worker, which also has the second one. The third comes later. */
+/* The first invocation blocks the worker, which also has the second one. The third comes later. */
 static void expect_relief(const char *word)
 {
-    errand_ask(&t.ws, &t.errands[0]);
-    errand_ask(&t.ws, &t.errands[1]);
+    invocation_ask(&t.ws, &t.invocations[0]);
+    invocation_ask(&t.ws, &t.invocations[1]);
     pass(2);
-    uint64_t second = t.errands[1].number;
+    uint64_t second = t.invocations[1].number;
     pass(20);
-    errand_ask(&t.ws, &t.errands[2]);
+    invocation_ask(&t.ws, &t.invocations[2]);
     wait_looks(3);
     if (word != NULL)
         hear(WORKER_FRAME, word);
@@ -430,12 +435,12 @@ static void expect_relief(const char *word)
     wait_looks(1);
     assert_int_equal(take(WORKER_HELP, ""), 0);
     expect_with_worker(true, true, true);
-    assert_ptr_not_equal(t.errands[2].worker, t.errands[0].worker);
+    assert_ptr_not_equal(t.invocations[2].worker, t.invocations[0].worker);
     wait_looks(10);
-    assert_int_equal(t.errands[1].number, second); /* the worker may have started it */
+    assert_int_equal(t.invocations[1].number, second); /* the worker may have started it */
     assert_int_equal(take(WORKER_FRAME, "cancel"), 0);
     assert_int_equal(t.said_n, 1);
-    answer(t.errands[0].number);
+    answer(t.invocations[0].number);
     answer(second);
     assert_int_equal(t.answered_n, 2);
 }
@@ -452,16 +457,16 @@ static void others_relieve_who_says_so(void **state)
     expect_relief("{\"busy\":[1]}");
 }
 
-static void a_silent_worker_gets_errands_after_its_pong(void **state)
+static void a_silent_worker_gets_invocations_after_its_pong(void **state)
 {
     (void)state;
-    errand_ask(&t.ws, &t.errands[0]);
+    invocation_ask(&t.ws, &t.invocations[0]);
     pass(2);
-    errand_ask(&t.ws, &t.errands[1]);
+    invocation_ask(&t.ws, &t.invocations[1]);
     pass(2);
     assert_int_equal(take(WORKER_FRAME, "ping"), 1); /* the first regular one */
     hear(WORKER_FRAME, "{\"pong\":[]}");
-    errand_ask(&t.ws, &t.errands[2]);
+    invocation_ask(&t.ws, &t.invocations[2]);
     pass(11);
     pass(1);
     expect_with_worker(true, true, false);
@@ -476,12 +481,12 @@ static void the_first_worker_to_speak_gets_only_its_share(void **state)
     (void)state;
     begin(2);
     for (size_t i = 0; i < 2; i++) {
-        errand_ask(&t.ws, &t.errands[i]);
+        invocation_ask(&t.ws, &t.invocations[i]);
         pass(2);
     }
     pass(20);
     for (size_t i = 2; i < 10; i++)
-        errand_ask(&t.ws, &t.errands[i]);
+        invocation_ask(&t.ws, &t.invocations[i]);
     for (uint64_t worker = 1; worker <= 2; worker++) {
         hear_from(worker, WORKER_FRAME, "{\"pong\":[]}");
         pass(2);
@@ -490,15 +495,15 @@ static void the_first_worker_to_speak_gets_only_its_share(void **state)
     }
 }
 
-static void declined_errands_go_first_and_to_another_worker(void **state)
+static void declined_invocations_go_first_and_to_another_worker(void **state)
 {
     (void)state;
     for (size_t i = 0; i < 4; i++)
-        errand_ask(&t.ws, &t.errands[i]);
+        invocation_ask(&t.ws, &t.invocations[i]);
     pass(2);
     pass(20);
-    errand_ask(&t.ws, &t.errands[4]);
-    decline_after(&t.errands[1]);
+    invocation_ask(&t.ws, &t.invocations[4]);
+    decline_after(&t.invocations[1]);
     pass(1);
     assert_int_equal(t.declined_n, 2);
     assert_int_equal(take(WORKER_FRAME, "{\"declined\":[]}"), 1);
@@ -507,10 +512,10 @@ static void declined_errands_go_first_and_to_another_worker(void **state)
     assert_true(take(WORKER_HELP, "") > 0);
     begin(2);
     pass(1);
-    assert_ptr_not_equal(t.errands[2].worker, t.errands[1].worker);
+    assert_ptr_not_equal(t.invocations[2].worker, t.invocations[1].worker);
     for (size_t i = 2; i < 5; i++) {
-        assert_true(t.errands[i].number > t.errands[i - 1].number);
-        assert_false(t.errands[i].again);
+        assert_true(t.invocations[i].number > t.invocations[i - 1].number);
+        assert_false(t.invocations[i].again);
     }
     assert_int_equal(t.ws.programs[0].again_n, 0);
 }
@@ -518,11 +523,11 @@ static void declined_errands_go_first_and_to_another_worker(void **state)
 static void a_worker_that_has_declined_serves_again_after_its_pong(void **state)
 {
     (void)state;
-    errand_ask(&t.ws, &t.errands[0]);
-    errand_ask(&t.ws, &t.errands[1]);
+    invocation_ask(&t.ws, &t.invocations[0]);
+    invocation_ask(&t.ws, &t.invocations[1]);
     pass(2);
     take(WORKER_FRAME, "");
-    decline_after(&t.errands[0]);
+    decline_after(&t.invocations[0]);
     pass(1);
     expect_with_worker(true, false, false);
     assert_int_equal(take(WORKER_FRAME, "ping"), 1);
@@ -531,8 +536,8 @@ static void a_worker_that_has_declined_serves_again_after_its_pong(void **state)
     expect_with_worker(true, true, false);
 }
 
-/* Has a worker say that an errand holds up its others. */
-static void hold(uint64_t worker, const struct errand *r)
+/* Has a worker say that an invocation holds up its others. */
+static void hold(uint64_t worker, const struct invocation *r)
 {
     char text[64];
     snprintf(text, sizeof text, "{\"busy\":[%llu]}", (unsigned long long)r->number);
@@ -542,21 +547,21 @@ static void hold(uint64_t worker, const struct errand *r)
 static void who_is_alone_holds_up_nobody(void **state)
 {
     (void)state;
-    errand_ask(&t.ws, &t.errands[0]);
+    invocation_ask(&t.ws, &t.invocations[0]);
     pass(2);
     wait_looks(10);
     assert_int_equal(take(WORKER_HELP, ""), 0);
 }
 
-/* Several errands that each take a while are no reason for a warning. */
+/* Several invocations that each take a while are no reason for a warning. */
 static void each_holder_has_its_own_time(void **state)
 {
     (void)state;
     for (size_t i = 3; i-- > 0;)
-        errand_ask(&t.ws, &t.errands[i]);
+        invocation_ask(&t.ws, &t.invocations[i]);
     pass(2);
     for (size_t i = 2; i-- > 0;) {
-        hold(1, &t.errands[i]);
+        hold(1, &t.invocations[i]);
         wait_looks(3);
         assert_int_equal(t.said_n, 0);
     }
@@ -568,13 +573,13 @@ static void each_holder_has_its_own_time(void **state)
 static void what_a_silent_worker_has_said_last_counts(void **state)
 {
     (void)state;
-    errand_ask(&t.ws, &t.errands[0]);
-    errand_ask(&t.ws, &t.errands[1]);
+    invocation_ask(&t.ws, &t.invocations[0]);
+    invocation_ask(&t.ws, &t.invocations[1]);
     pass(2);
-    hold(1, &t.errands[1]);
+    hold(1, &t.invocations[1]);
     wait_looks(21);
-    assert_false(errand_is_running(&t.errands[0]));
-    assert_true(errand_is_running(&t.errands[1]));
+    assert_false(invocation_is_running(&t.invocations[0]));
+    assert_true(invocation_is_running(&t.invocations[1]));
 }
 
 /* Which of its calls takes too long is found out by asking them one at a time. */
@@ -582,24 +587,24 @@ static void calls_that_are_late_are_asked_one_by_one(void **state)
 {
     (void)state;
     t.calls_n = 2;
-    errand_ask(&t.ws, &t.errands[0]);
+    invocation_ask(&t.ws, &t.invocations[0]);
     pass(2);
-    uint64_t number = t.errands[0].number;
+    uint64_t number = t.invocations[0].number;
     for (int i = 0; i < 152; i++) {
         hear(WORKER_FRAME, "{\"pong\":[]}");
         wait_looks(1);
     }
     assert_int_equal(take(WORKER_FRAME, "{\"cancel\":"), 1);
-    assert_int_equal(t.errands[0].single_n, 2);
-    assert_true(t.errands[0].number > number);
+    assert_int_equal(t.invocations[0].single_n, 2);
+    assert_true(t.invocations[0].number > number);
 }
 
 /* A worker that answers pings has handlers that only wait for something. */
 static void who_answers_needs_no_help(void **state)
 {
     (void)state;
-    errand_ask(&t.ws, &t.errands[0]);
-    errand_ask(&t.ws, &t.errands[1]);
+    invocation_ask(&t.ws, &t.invocations[0]);
+    invocation_ask(&t.ws, &t.invocations[1]);
     pass(2);
     for (int i = 0; i < 30; i++) {
         wait_looks(1);
@@ -608,10 +613,10 @@ static void who_answers_needs_no_help(void **state)
     begin(2);
     wait_looks(1);
     assert_int_equal(take(WORKER_HELP, ""), 0);
-    assert_ptr_equal(t.errands[0].worker, t.errands[1].worker);
-    errand_ask(&t.ws, &t.errands[2]);
+    assert_ptr_equal(t.invocations[0].worker, t.invocations[1].worker);
+    invocation_ask(&t.ws, &t.invocations[2]);
     pass(2);
-    assert_non_null(t.errands[2].worker);
+    assert_non_null(t.invocations[2].worker);
 }
 
 /* ---- a suspended node ---- */
@@ -620,7 +625,7 @@ static void answers_wait_for_the_end_of_a_suspension(void **state)
 {
     (void)state;
     for (size_t i = 0; i < 3; i++)
-        errand_ask(&t.ws, &t.errands[i]);
+        invocation_ask(&t.ws, &t.invocations[i]);
     pass(2);
     t.self.phase = RUNTIME_SUSPENDED;
     hear(WORKER_FRAME,
@@ -628,16 +633,16 @@ static void answers_wait_for_the_end_of_a_suspension(void **state)
     hear(WORKER_GONE, "");
     wait_looks(20);
     assert_int_equal(t.answered_n, 0);
-    assert_true(errand_is_sent(&t.errands[0]));
+    assert_true(invocation_is_sent(&t.invocations[0]));
     assert_true(workers_next_ns(&t.ws) > t.fx.now.mono_ns);
-    errand_recall(&t.ws, &t.errands[2]);
-    assert_false(errand_is_asked(&t.errands[2]));
+    invocation_recall(&t.ws, &t.invocations[2]);
+    assert_false(invocation_is_asked(&t.invocations[2]));
     t.self.phase = RUNTIME_SERVING;
     assert_int_equal(workers_next_ns(&t.ws), t.fx.now.mono_ns);
     pass(0);
     assert_int_equal(t.answered_n, 2);
     assert_int_equal(t.results_n, 2);
-    assert_false(errand_is_asked(&t.errands[1]));
+    assert_false(invocation_is_asked(&t.invocations[1]));
     assert_int_equal(t.ws.programs[0].waiting_n, 0);
 }
 
@@ -666,12 +671,12 @@ static void who_was_told_to_leave_ends_soon(void **state)
 static void what_it_has_is_waited_for(void **state)
 {
     (void)state;
-    errand_ask(&t.ws, &t.errands[0]);
+    invocation_ask(&t.ws, &t.invocations[0]);
     pass(2);
     hear(WORKER_LEAVE, "");
     look(3ull * TIMEOUT_MS);
     assert_int_equal(take(WORKER_END, ""), 0);
-    answer(t.errands[0].number);
+    answer(t.invocations[0].number);
     look(TIMEOUT_MS);
     assert_int_equal(take(WORKER_END, ""), 0);
     look(500);
@@ -700,7 +705,7 @@ int main(void)
 {
 #define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
     const struct CMUnitTest tests[] = {
-        TEST(small_errands_fill_the_slots),
+        TEST(small_invocations_fill_the_slots),
         TEST(who_asks_others_needs_no_slot),
         TEST(large_ones_wait_for_answers),
         TEST(whoever_has_answered_all_is_not_kept_waiting),
@@ -714,9 +719,9 @@ int main(void)
         TEST(who_is_alone_holds_up_nobody),
         TEST(each_holder_has_its_own_time),
         TEST(what_a_silent_worker_has_said_last_counts),
-        TEST(a_silent_worker_gets_errands_after_its_pong),
+        TEST(a_silent_worker_gets_invocations_after_its_pong),
         TEST(the_first_worker_to_speak_gets_only_its_share),
-        TEST(declined_errands_go_first_and_to_another_worker),
+        TEST(declined_invocations_go_first_and_to_another_worker),
         TEST(a_worker_that_has_declined_serves_again_after_its_pong),
         TEST(answers_wait_for_the_end_of_a_suspension),
         TEST(calls_that_are_late_are_asked_one_by_one),

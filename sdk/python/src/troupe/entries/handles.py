@@ -7,7 +7,7 @@ from functools import wraps
 from typing import TYPE_CHECKING, Any, Generic, TypeVar, cast, overload
 
 from ..errors import InvalidArgument, ResourceExhausted
-from ..frames import ErrandCall, Page
+from ..frames import InvocationCall, Page
 from ..limits import ENTRIES_READ_MAX
 from ..values.jsontext import code
 from .declared import Declared
@@ -42,7 +42,7 @@ class Collection(Generic[K, T]):
     __troupe_unsuitable__ = "a collection can only be the whole type of an entity's field"
     _of: Declared
     _entity: Any
-    _call: ErrandCall
+    _call: InvocationCall
 
     def __init__(self) -> None:
         """Raise TypeError, because only a field's annotation creates a collection."""

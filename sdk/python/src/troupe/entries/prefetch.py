@@ -18,7 +18,7 @@ from dataclasses import dataclass
 from typing import Any, TypeAlias
 
 from ..errors import Refused
-from ..frames import Errand, ErrandCall, Page, Row
+from ..frames import Invocation, InvocationCall, Page, Row
 from ..values.jsontext import read, write
 from .declared import Declared
 
@@ -47,26 +47,26 @@ class _Kept:
     texts: list[str | None]  # a method may change what it has read, so lists and objects are JSON
     # The last call that got it. If that call reads again, it must wait, or its loop would block the
     # worker.
-    user: ErrandCall
+    user: InvocationCall
 
 
 @dataclass
 class _First:
     """The first call that has read in a method."""
 
-    call: ErrandCall
-    followers: list[ErrandCall]
+    call: InvocationCall
+    followers: list[InvocationCall]
     reads: int = 0
 
 
-def _members(call: ErrandCall) -> dict[str | None, Any]:
+def _members(call: InvocationCall) -> dict[str | None, Any]:
     """Return the members of a request. A plain value is its own member, without a name."""
     request: Any = call.request
     members: dict[str | None, Any] = request if request.__class__ is dict else {None: request}
     return members
 
 
-def _keys_of(first: ErrandCall, key: Any, followers: list[ErrandCall]) -> list[Any] | None:
+def _keys_of(first: InvocationCall, key: Any, followers: list[InvocationCall]) -> list[Any] | None:
     """Return the followers' keys, or None if the first call's key is not in its request."""
     for name, value in _members(first).items():
         if value == key:
@@ -85,18 +85,18 @@ def _is_key(of: Declared, key: Any) -> bool:
 class Prefetch:
     """Sends the reads of one invocation."""
 
-    __slots__ = ("_early", "_errand", "_firsts", "_kept", "_read_by_name", "_reader")
+    __slots__ = ("_early", "_firsts", "_invocation", "_kept", "_read_by_name", "_reader")
 
-    def __init__(self, errand: Errand, reader: Reader) -> None:
+    def __init__(self, invocation: Invocation, reader: Reader) -> None:
         """Prepare the reads of an invocation."""
-        self._errand = errand
+        self._invocation = invocation
         self._reader = reader
         self._firsts: dict[str, _First] = {}
         self._early: dict[_Query, Future[Page]] = {}  # each is used once
         self._kept: dict[_Query, _Kept] = {}
         self._read_by_name: tuple[str, ...] = ()  # the tables in which all callers were read early
 
-    def recall(self, call: ErrandCall, request: list[Any]) -> Page | None:
+    def recall(self, call: InvocationCall, request: list[Any]) -> Page | None:
         """Return a copy of a result that was kept."""
         kept = self._kept.get(tuple(request))
         if kept is None or kept.user is call:
@@ -108,13 +108,15 @@ class Prefetch:
         ]
         return Page(rows, kept.page.truncated)
 
-    def keep(self, call: ErrandCall, request: list[Any], page: Page) -> None:
+    def keep(self, call: InvocationCall, request: list[Any], page: Page) -> None:
         """Keep a result for later calls."""
         with suppress(ValueError, RecursionError):  # other code has written the value
             texts = [write(v) if isinstance(v, (dict, list)) else None for _, v, _ in page.rows]
             self._kept[tuple(request)] = _Kept(page, texts, call)
 
-    def send(self, call: ErrandCall, of: Declared, request: list[Any]) -> tuple[Future[Page], bool]:
+    def send(
+        self, call: InvocationCall, of: Declared, request: list[Any]
+    ) -> tuple[Future[Page], bool]:
         """Return the future for the node's reply, and whether to keep that reply."""
         future = self._take_or_send(request)
         followers = self._followers_of(call)
@@ -127,10 +129,10 @@ class Prefetch:
         return future, keys is None or request[1] in keys
 
     def send_for_roles(
-        self, call: ErrandCall, of: Declared, request: list[Any]
+        self, call: InvocationCall, of: Declared, request: list[Any]
     ) -> tuple[Future[Page], bool]:
         """Do as ``send`` does, for a policy's roles method."""
-        future, calls = self._take_or_send(request), self._errand.calls
+        future, calls = self._take_or_send(request), self._invocation.calls
         if request[1:] == [call.caller_name] and of.name not in self._read_by_name:
             self._read_by_name += (of.name,)
             for later in calls[calls.index(call) + 1 :]:
@@ -143,7 +145,7 @@ class Prefetch:
         future = self._early.pop(tuple(request), None)
         self._reader.early_n -= future is not None
         if future is None or (future.done() and future.exception() is not None):
-            future = self._reader.send(self._errand.number, request)
+            future = self._reader.send(self._invocation.number, request)
         return future
 
     def close(self) -> None:
@@ -153,9 +155,9 @@ class Prefetch:
         self._reader.early_n -= len(self._early)
         self._early.clear()
 
-    def _followers_of(self, call: ErrandCall) -> list[ErrandCall]:
+    def _followers_of(self, call: InvocationCall) -> list[InvocationCall]:
         """Count a read, and return the calls that are expected to read likewise."""
-        calls = self._errand.calls
+        calls = self._invocation.calls
         if len(calls) == 1 or call.type != "call":
             return []
         if (first := self._firsts.get(call.name)) is None:
@@ -169,6 +171,6 @@ class Prefetch:
         if self._reader.early_n == _EARLY_MAX or query in self._early or query in self._kept:
             return
         self._reader.early_n += 1
-        future = self._early[query] = self._reader.send(self._errand.number, list(query))
+        future = self._early[query] = self._reader.send(self._invocation.number, list(query))
         # asyncio logs a failure that nobody has looked at.
         future.add_done_callback(lambda done: done.cancelled() or done.exception())

@@ -9,7 +9,7 @@ from inspect import CORO_CREATED, getcoroutinestate
 from typing import Any
 
 from ..errors import Refused
-from ..frames import Errand, ErrandCall, Page
+from ..frames import Invocation, InvocationCall, Page
 from ..kinds import Kind
 from ..turn import PREPARES, Host, Turn
 from ..values import jsontext
@@ -34,10 +34,10 @@ class EntriesTurn(Turn):
         self.loans: Loans | None = None  # of the current call
         self._prefetch: Prefetch | None = None  # from the first read on
 
-    def open(self, kind: Kind, errand: Errand, host: Host) -> Turn:
+    def open(self, kind: Kind, invocation: Invocation, host: Host) -> Turn:
         """Begin an invocation, and return the turn."""
-        self.journal: Journal = Journal(errand.logs if self._read else None)
-        return super().open(kind, errand, host)
+        self.journal: Journal = Journal(invocation.logs if self._read else None)
+        return super().open(kind, invocation, host)
 
     # ---- for tables and logs ----
 
@@ -77,7 +77,7 @@ class EntriesTurn(Turn):
     async def fetch(self, of: Declared, request: list[Any], *, for_roles: bool = False) -> Page:
         """Return the node's reply to a read."""
         assert self._read is not None
-        prefetch = self._prefetch = self._prefetch or Prefetch(self.errand, self._read)
+        prefetch = self._prefetch = self._prefetch or Prefetch(self.invocation, self._read)
         call = self.call
         if (page := prefetch.recall(call, request)) is not None:
             return page
@@ -158,7 +158,7 @@ class EntriesTurn(Turn):
             self.journal.undo(savepoint)
 
     def _upgrade(self, state: Any) -> tuple[Any, list[str]]:
-        fields, version = self.kind.fields, self.errand.state_version
+        fields, version = self.kind.fields, self.invocation.state_version
         has_hook = any(of.upgrade for of in fields.collection_keys.values())
         # `upgrade` may change its argument.
         before = jsontext.read(jsontext.write(state)) if has_hook else None
@@ -169,7 +169,7 @@ class EntriesTurn(Turn):
             raise ValueError(f"cannot upgrade {self.kind.cls.__name__}: {why}") from None
         return rest, puts
 
-    def upgrade(self, call: ErrandCall) -> str:
+    def upgrade(self, call: InvocationCall) -> str:
         """Upgrade the state, and keep the entries that have moved out of it."""
         result = super().upgrade(call)
         self._finish(succeeded=True)

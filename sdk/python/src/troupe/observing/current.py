@@ -9,26 +9,26 @@ from typing import TYPE_CHECKING
 from .api import CallInfo
 
 if TYPE_CHECKING:
-    from ..errands import Errands
-    from ..frames import ErrandCall
+    from ..frames import InvocationCall
+    from ..invocations import Invocations
     from ..tasks.attempt import Attempt
     from ..turn import Turn
 
 
 class _Serving(threading.local):
-    errands: Errands | None = None
+    invocations: Invocations | None = None
 
 
 # Plain methods are found through their thread, which costs nothing per call. The variables also
 # reach the coroutines and threads that an async method or a task starts.
 serving = _Serving()
-async_call: ContextVar[tuple[Turn, ErrandCall] | None] = ContextVar("troupe_call", default=None)
+async_call: ContextVar[tuple[Turn, InvocationCall] | None] = ContextVar("troupe_call", default=None)
 current_attempt: ContextVar[Attempt | None] = ContextVar("troupe_attempt", default=None)
 
 
 def current_turn() -> Turn | None:
     """Return the turn whose current call this code belongs to, if any."""
-    if serving.errands is not None and (turn := serving.errands.turn) is not None:
+    if serving.invocations is not None and (turn := serving.invocations.turn) is not None:
         return turn
     turn, call = async_call.get() or (None, None)
     return turn if turn is not None and turn.call is call and turn.made is not None else None

@@ -13,7 +13,7 @@ from ..callers import Caller
 from ..entries.turn import EntriesTurn
 from ..errors import PermissionDenied, Refused
 from ..faults import log_fault
-from ..frames import ErrandCall
+from ..frames import InvocationCall
 from ..methods import Method
 from ..reading import Before, before, changed
 from ..turn import Turn
@@ -37,7 +37,7 @@ class GuardedTurn(Turn):
 
     __slots__ = ()
 
-    def begin(self, call: ErrandCall, method: Method | None, request: Any) -> Any:
+    def begin(self, call: InvocationCall, method: Method | None, request: Any) -> Any:
         """Run a method if the policy admits its call, or answer a ``roles`` call."""
         if method is None or not (call.needs_roles or self._only_passes_roles(call, method)):
             return Turn.begin(self, call, method, request)
@@ -85,7 +85,7 @@ class GuardedTurn(Turn):
 
     # ---- computing roles ----
 
-    def _only_passes_roles(self, call: ErrandCall, method: Method) -> bool:
+    def _only_passes_roles(self, call: InvocationCall, method: Method) -> bool:
         """A method that does not wait cannot ask, so it need not wait for async roles either."""
         rules = self.kind.policy
         return wants_roles(call) and rules is not None and (method.waits or not rules.waits)
@@ -220,7 +220,7 @@ class GuardedTurn(Turn):
 
     def _keep_order(self) -> None:
         """End the invocation before the caller's next call, because this one may come again."""
-        calls, name = self.errand.calls, self.call.caller_name
+        calls, name = self.invocation.calls, self.call.caller_name
         for i in range(calls.index(self.call) + 1, len(calls)):
             if calls[i].caller_name == name:
                 del calls[i:]

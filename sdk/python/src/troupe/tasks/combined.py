@@ -56,7 +56,7 @@ class CombinedWorker(Worker):
                 self._error = why
                 super().abort()
                 return
-            watch(runner.node, self.errands)
+            watch(runner.node, self.invocations)
             work = self._serve_tasks(runner)
             if self._loop:
                 self._serving = asyncio.run_coroutine_threadsafe(work, self._loop)

@@ -50,7 +50,7 @@ class Runner(Session):
         self.tasks = dict(tasks)
         self.attempts: dict[int, Attempt] = {}
         self.threads = Threads()
-        self.faults: tuple[type[BaseException], ...] = (BaseException,)  # as in Errands
+        self.faults: tuple[type[BaseException], ...] = (BaseException,)  # as in Invocations
         self.ended = Event()
         self._outbox: deque[tuple[str, str]] = deque()
         self._flushes = False

@@ -14,7 +14,7 @@ from dataclasses import dataclass
 
 from ..errors import Internal
 from ..faults import begin_with_author, first_leaf, one_line
-from ..frames import Answers, Do, Done, Errand, ErrandCall, Message, Result
+from ..frames import Answers, Do, Done, Invocation, InvocationCall, Message, Result
 from ..turn import OFFERS
 
 _TEXT_MAX = 400  # of what a caller is told, so much is surely there
@@ -40,7 +40,7 @@ class Faults(logging.Filter):
         self.awaited: list[tuple[str, str]] = []  # calls whose answers are still to be asked for
         self._kinds = kinds
         self._errors: list[BaseException] = []  # logged by the package
-        self._errands: dict[int, Errand] = {}  # errands without results yet
+        self._invocations: dict[int, Invocation] = {}  # invocations without results yet
         self._faults: list[Fault] = []
         self._raised: set[str] = set()  # the starts of the exceptions' texts
         self._asked: dict[str, BaseException | None] = {}  # of faults that other methods heard of
@@ -85,7 +85,9 @@ class Faults(logging.Filter):
     def hear(self, message: Message) -> None:
         """Note what the world says to its worker."""
         if isinstance(message, Do):
-            self._errands |= {errand.number: errand for errand in message.errands}
+            self._invocations |= {
+                invocation.number: invocation for invocation in message.invocations
+            }
         elif isinstance(message, Answers):
             for answer in message.answers:
                 if isinstance(answer.error, Internal) and (fault := self.take(answer.error.text)):
@@ -94,13 +96,15 @@ class Faults(logging.Filter):
     def hear_done(self, done: list[Done]) -> None:
         """Note the worker's results."""
         for each in done:
-            errand = self._errands.pop(each.errand)
-            is_offer = any(call.type in OFFERS for call in errand.calls)  # the test hears a refusal
-            for call, result in zip(errand.calls, each.results, strict=False):
+            invocation = self._invocations.pop(each.invocation)
+            is_offer = any(
+                call.type in OFFERS for call in invocation.calls
+            )  # the test hears a refusal
+            for call, result in zip(invocation.calls, each.results, strict=False):
                 if not is_offer or result.verdict != "refused":
-                    self._note(f"{errand.kind}/{errand.id}", call, result)
+                    self._note(f"{invocation.kind}/{invocation.id}", call, result)
 
-    def _note(self, entity: str, call: ErrandCall, result: Result) -> None:
+    def _note(self, entity: str, call: InvocationCall, result: Result) -> None:
         """Note the result of a call, if it is a fault: only who is called can refuse."""
         is_called = call.type in ("call", "roles")
         if result.verdict == "failed" or (result.verdict == "refused" and not is_called):

@@ -249,7 +249,7 @@ class World:
         self._hand = _Hand(self._kinds, self._line, self._hear)
         self._hand.layers = self._runner.layers = layers
         faults = (Exception, CancelledError, GeneratorExit, SystemExit, TookTooLong)
-        self._hand.errands.faults = self._runner.faults = faults
+        self._hand.invocations.faults = self._runner.faults = faults
         self._closed = False
         self._hand.greet()
         self._work()
@@ -272,7 +272,7 @@ class World:
         elif isinstance(message, Unwelcome):
             self._answers.append(("refused", message.reason))
         elif isinstance(message, Do) and self._loop is not None:
-            self._loop.now = message.errands[0].calls[0].now_ms / 1000
+            self._loop.now = message.invocations[0].calls[0].now_ms / 1000
         self._faults.hear(message)
 
     def _hear_for_test(self, name: str, body: Any) -> None:

@@ -3,7 +3,7 @@ import type { Refused } from "../../errors.ts";
 import type { Entity } from "../entity.ts";
 import { UsedTooLate } from "../faults.ts";
 import { extendChain } from "../policy/run.ts";
-import type { Errand, LogBounds, Page, Row } from "../protocol/messages.ts";
+import type { Invocation, LogBounds, Page, Row } from "../protocol/messages.ts";
 import type { Surroundings } from "../surroundings.ts";
 import type { Turn } from "../turn.ts";
 import type { CollectionField } from "./field.ts";
@@ -46,7 +46,7 @@ export class Access implements Host {
   readonly #open = new Map<Read<unknown>, CollectionField>(); // the reads whose results the call has not received
   #hasFailedRead = false;
 
-  constructor(turn: Turn, around: Surroundings, { calls, logs = NO_LOGS }: Errand) {
+  constructor(turn: Turn, around: Surroundings, { calls, logs = NO_LOGS }: Invocation) {
     this.#turn = turn;
     this.prefetch = new Prefetch(turn, around, calls);
     this.writes = new Writes(logs, (effect) => turn.add(effect));

@@ -8,7 +8,7 @@
  * The reads of a policy's `roles` are all kept. If a key is the caller's name, the later callers' names are read with it.
  */
 import { read, write } from "../../values.ts";
-import { decodePage, type ErrandCall, type Page } from "../protocol/messages.ts";
+import { decodePage, type InvocationCall, type Page } from "../protocol/messages.ts";
 import type { Surroundings } from "../surroundings.ts";
 import type { Turn } from "../turn.ts";
 import type { CollectionField } from "./field.ts";
@@ -18,8 +18,8 @@ const EARLY_MAX = 128; // unused early reads of all invocations; each can bring 
 
 /** The first call that has read in a method. */
 interface First {
-  readonly call: ErrandCall;
-  readonly followers: readonly ErrandCall[];
+  readonly call: InvocationCall;
+  readonly followers: readonly InvocationCall[];
   reads: number;
 }
 
@@ -27,7 +27,7 @@ interface First {
 interface Kept {
   readonly copy: () => Page;
   /** The last call that got it. If that call reads again, it must wait, or its loop would block the worker. */
-  user: ErrandCall;
+  user: InvocationCall;
 }
 
 const earlyCounts = new WeakMap<Surroundings, number>();
@@ -65,13 +65,13 @@ function copierOf({ rows, truncated }: Page): () => Page {
 export class Prefetch {
   readonly #turn: Turn;
   readonly #around: Surroundings;
-  readonly #calls: readonly ErrandCall[];
+  readonly #calls: readonly InvocationCall[];
   readonly #firsts = new Map<string, First>();
   readonly #early = new Map<string, Promise<Page>>(); // each is used once
   readonly #kept = new Map<string, Kept>();
   #readByName: Set<CollectionField> | undefined; // the tables in which all callers' names were read early
 
-  constructor(turn: Turn, around: Surroundings, calls: readonly ErrandCall[]) {
+  constructor(turn: Turn, around: Surroundings, calls: readonly InvocationCall[]) {
     this.#turn = turn;
     this.#around = around;
     this.#calls = calls;
@@ -110,7 +110,7 @@ export class Prefetch {
   }
 
   /** Counts a read, and returns the calls that are expected to read likewise. */
-  #followersOf(call: ErrandCall): readonly ErrandCall[] {
+  #followersOf(call: InvocationCall): readonly InvocationCall[] {
     if (this.#calls.length === 1 || call.type !== "call") return [];
     let first = this.#firsts.get(call.name);
     if (first === undefined) {
@@ -121,7 +121,7 @@ export class Prefetch {
     return first.call === call && first.reads++ < FIRST_READS_MAX ? first.followers : [];
   }
 
-  #askForLaterCallers(field: CollectionField, call: ErrandCall): void {
+  #askForLaterCallers(field: CollectionField, call: InvocationCall): void {
     if ((this.#readByName ??= new Set()).has(field)) return;
     this.#readByName.add(field);
     for (const { extra, caller } of this.#calls.slice(this.#calls.indexOf(call) + 1)) {
@@ -146,7 +146,7 @@ export class Prefetch {
     return page;
   }
 
-  #keep(text: string, page: Page, user: ErrandCall): Page {
+  #keep(text: string, page: Page, user: InvocationCall): Page {
     try {
       this.#kept.set(text, { copy: copierOf(page), user });
     } catch {

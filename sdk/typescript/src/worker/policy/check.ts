@@ -10,7 +10,7 @@ import { readOnlyCallerOf } from "../caller.ts";
 import type { Access } from "../collections/access.ts";
 import type { Entity } from "../entity.ts";
 import type { State } from "../fields.ts";
-import type { ErrandCall, Identity } from "../protocol/messages.ts";
+import type { InvocationCall, Identity } from "../protocol/messages.ts";
 import type { Surroundings } from "../surroundings.ts";
 import type { Turn } from "../turn.ts";
 import { checkedRoles, usableRoles } from "./roles.ts";
@@ -35,7 +35,7 @@ export class Denied extends Error {
 }
 
 /** Throws Denied unless the node has found a sufficient role in the entity's current parent. */
-export function admitByParent(rules: Rules, entity: Entity, { caller, extra: { access } }: ErrandCall): void {
+export function admitByParent(rules: Rules, entity: Entity, { caller, extra: { access } }: InvocationCall): void {
   if (!caller?.name) throw new Denied();
   const parent = rules.parentId(entity);
   if (parent === "" || typeof access !== "object" || access[0] !== parent) throw new Denied(parent);

@@ -17,7 +17,7 @@ export type Message =
   | { type: "refused"; reason: string }
   | { type: "ping" | "leave" | "declined" }
   | { type: "reload" | "spare"; timeout: number }
-  | { type: "do"; errands: Errand[] }
+  | { type: "do"; invocations: Invocation[] }
   | { type: "run"; runs: Run[] }
   | { type: "answer"; answers: Answer[] }
   | { type: "cancel" | "overdue" | "saved" | "exit"; numbers: number[] }
@@ -27,21 +27,21 @@ export type Message =
   | { type: "error" | "mistake" | "logged"; text: string };
 
 /** An entity's state and its next calls. */
-export interface Errand {
+export interface Invocation {
   readonly number: number;
   readonly kind: string;
   readonly id: string;
   readonly state: State | null;
   readonly version: number;
   readonly again: boolean;
-  readonly calls: readonly ErrandCall[];
+  readonly calls: readonly InvocationCall[];
   /** The bounds of the entity's logs, if its kind has collections. */
   readonly logs: LogBounds | undefined;
   /** Absent if there is only one call. */
   readonly room: RoomFrame | undefined;
 }
 
-/** The amounts that the node will certainly accept from an errand's calls together. */
+/** The amounts that the node will certainly accept from an invocation's calls together. */
 export interface RoomFrame {
   state: number;
   sends: number;
@@ -59,8 +59,8 @@ export interface RoomFrame {
 /** The bounds of an entity's logs, by name. */
 export type LogBounds = ReadonlyMap<string, { readonly first: number; readonly next: number }>;
 
-/** One call of an errand. */
-export interface ErrandCall {
+/** One call of an invocation. */
+export interface InvocationCall {
   /** A call type of the protocol, or {@link UNREADABLE}. */
   type: string;
   name: string;
@@ -150,7 +150,7 @@ export interface Row {
   readonly version: number;
 }
 
-/** A call on the wire. A number as the caller refers to the errand's call at that index. */
+/** A call on the wire. A number as the caller refers to the invocation's call at that index. */
 export type CallFrame = [
   type: string,
   name: string,
@@ -161,8 +161,8 @@ export type CallFrame = [
   caller?: Identity | number,
 ];
 
-/** An errand on the wire. */
-export type ErrandFrame = [
+/** An invocation on the wire. */
+export type InvocationFrame = [
   number: number,
   kind: string,
   id: string,
@@ -208,9 +208,9 @@ function decodeMessages(frame: Record<string, unknown>, mayOverflow: boolean): M
 function decodeMessage(type: string, body: any, mayOverflow: boolean): Message | undefined {
   switch (type) {
     case "do": {
-      const errands = (body as ErrandFrame[]).map(decodeErrand);
-      if (mayOverflow) errands.forEach(refuseOverflows);
-      return { type, errands };
+      const invocations = (body as InvocationFrame[]).map(decodeInvocation);
+      if (mayOverflow) invocations.forEach(refuseOverflows);
+      return { type, invocations };
     }
     case "answer":
       return { type, answers: (body as AnswerFrame[]).map((answer) => decodeAnswer(answer, mayOverflow)) };
@@ -247,8 +247,8 @@ function decodeMessage(type: string, body: any, mayOverflow: boolean): Message |
   }
 }
 
-/** Decodes an element of `do`. Errands and calls are read by index, which is faster than destructuring. */
-export function decodeErrand(frame: ErrandFrame): Errand {
+/** Decodes an element of `do`. Invocations and calls are read by index, which is faster than destructuring. */
+export function decodeInvocation(frame: InvocationFrame): Invocation {
   return {
     number: frame[0],
     kind: frame[1],
@@ -262,11 +262,11 @@ export function decodeErrand(frame: ErrandFrame): Errand {
   };
 }
 
-function decodeLogs(logs: ErrandFrame[7]): LogBounds | undefined {
+function decodeLogs(logs: InvocationFrame[7]): LogBounds | undefined {
   return logs ? new Map(Object.entries(logs).map(([name, [first, next]]) => [name, { first, next }])) : undefined;
 }
 
-function decodeCall(frame: CallFrame, _: number, calls: readonly CallFrame[]): ErrandCall {
+function decodeCall(frame: CallFrame, _: number, calls: readonly CallFrame[]): InvocationCall {
   const caller = typeof frame[6] === "number" ? calls[frame[6]]?.[6] : frame[6];
   return {
     type: frame[0],
@@ -317,7 +317,7 @@ export function decodeEnding([status, reply, cause]: [string, any, Cause?]) {
 }
 
 /** Returns the argument of `onGivenUp` for a `sent` call. */
-export function decodeGivenUp({ name, request: sent, extra }: ErrandCall): GivenUp {
+export function decodeGivenUp({ name, request: sent, extra }: InvocationCall): GivenUp {
   const { request, cause } = (sent ?? {}) as { request?: unknown; cause?: Cause };
   const { code, data } = cause?.application ?? {};
   const { kind, id, status, text } = extra;
@@ -332,12 +332,12 @@ export function decodeOutcome(outcome: { input: unknown; result: unknown; error?
   if (outcome.error) Object.assign(outcome.error, defined({ code, data }));
 }
 
-function refuseOverflows({ state, calls }: Errand): void {
+function refuseOverflows({ state, calls }: Invocation): void {
   if (hasInfinity(state)) markUnreadable(calls, `in the state, ${TOO_LARGE}`);
   for (const call of calls) if (hasInfinity(call.request)) markUnreadable([call], TOO_LARGE);
 }
 
 /** Marks calls that cannot run, with the reason. */
-export function markUnreadable(calls: readonly ErrandCall[], why: string): void {
+export function markUnreadable(calls: readonly InvocationCall[], why: string): void {
   for (const call of calls) Object.assign(call, { type: UNREADABLE, name: why });
 }

@@ -3,7 +3,7 @@ import type { Cause } from "../../causes.ts";
 import type { Answer } from "./messages.ts";
 
 interface Question {
-  /** The number of the errand or attempt that asked. */
+  /** The number of the invocation or attempt that asked. */
   asker: number;
   resolve: (reply: unknown) => void;
   reject: (why: Error) => void;
@@ -24,7 +24,7 @@ export class Questions {
     return new Promise((resolve, reject) => this.#open.set(n, { asker, resolve, reject }));
   }
 
-  /** Returns whether an errand or attempt waits for a reply. */
+  /** Returns whether an invocation or attempt waits for a reply. */
   has(asker: number): boolean {
     return [...this.#open.values()].some((question) => question.asker === asker);
   }
@@ -39,7 +39,7 @@ export class Questions {
     }
   }
 
-  /** Forgets the calls of an errand or attempt, and passes each to `dropped`. */
+  /** Forgets the calls of an invocation or attempt, and passes each to `dropped`. */
   drop(asker: number, dropped: (n: number, reject: Question["reject"]) => void): void {
     for (const [n, question] of this.#open) {
       if (question.asker !== asker) continue;

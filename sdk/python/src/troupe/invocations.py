@@ -1,4 +1,4 @@
-"""Runs errands: all calls of one, and then there is an answer."""
+"""Runs invocations: all calls of one, and then there is an answer."""
 
 from __future__ import annotations
 
@@ -13,7 +13,7 @@ from .entries.prefetch import ReadEntries, Reader
 from .entries.turn import EntriesTurn
 from .errors import Refused
 from .faults import Mistake, log_fault
-from .frames import UNREADABLE, Errand, ErrandCall
+from .frames import UNREADABLE, Invocation, InvocationCall
 from .kinds import Kind
 from .late import watch_work
 from .observing.current import async_call
@@ -40,12 +40,12 @@ def _add_last(turn: Turn, results: list[str], result: str, room: Room | None) ->
 def _answer(turn: Turn, results: str) -> str:
     """Return an element of ``done``."""
     if not turn.notes:
-        return f"[{turn.errand.number},[{results}]]"
+        return f"[{turn.invocation.number},[{results}]]"
     notes = ",".join([f"[{index},{note}]" for index, note in turn.notes.items()])
-    return f"[{turn.errand.number},[{results}],[{notes}]]"
+    return f"[{turn.invocation.number},[{results}],[{notes}]]"
 
 
-def _is_certain(room: Room, turn: Turn, call: ErrandCall, result: str) -> bool:
+def _is_certain(room: Room, turn: Turn, call: InvocationCall, result: str) -> bool:
     """Tell whether the node will use the next call's result after this one."""
     if result.startswith(_ERRORS):
         # Calls depend on the hooks before them, and a sender's next message on its previous one.
@@ -59,8 +59,8 @@ def _is_certain(room: Room, turn: Turn, call: ErrandCall, result: str) -> bool:
     return call.type != "view" and room.take(turn.effects)
 
 
-class Errands:
-    """Runs errands with the kinds of a program."""
+class Invocations:
+    """Runs invocations with the kinds of a program."""
 
     def __init__(
         self, kinds: Mapping[str, Kind], ask: Ask, wait: Wait, read: ReadEntries | None = None
@@ -76,14 +76,14 @@ class Errands:
         watch_work()
         watch_coroutines()
 
-    def waits(self, errand: Errand) -> bool:
-        """Tell whether an errand may have to wait for something."""
-        kind = self.kinds.get(errand.kind)
+    def waits(self, invocation: Invocation) -> bool:
+        """Tell whether an invocation may have to wait for something."""
+        kind = self.kinds.get(invocation.kind)
         if kind is None or not kind.waits:
             return False
-        if kind.policy and kind.policy.waits and any(call.needs_roles for call in errand.calls):
+        if kind.policy and kind.policy.waits and any(call.needs_roles for call in invocation.calls):
             return True
-        for call in errand.calls:
+        for call in invocation.calls:
             if call.type in PREPARES:
                 continue
             try:
@@ -94,18 +94,18 @@ class Errands:
                 return True
         return False
 
-    def run(self, errand: Errand) -> str:
-        """Return the answer to an errand of which ``waits`` is not true."""
-        kind = self.kinds.get(errand.kind)
+    def run(self, invocation: Invocation) -> str:
+        """Return the answer to an invocation of which ``waits`` is not true."""
+        kind = self.kinds.get(invocation.kind)
         if kind is None:
-            return self._refuse(errand)
+            return self._refuse(invocation)
         self.turn = turn = (Turn() if kind.is_plain else self._new_turn(kind)).open(
-            kind, errand, self.host
+            kind, invocation, self.host
         )
-        call = errand.calls[0]
+        call = invocation.calls[0]
         if turn.has_several or call.type != "call" or self.host.observes:
-            results = self._run_calls(turn, errand.calls)
-        else:  # most errands
+            results = self._run_calls(turn, invocation.calls)
+        else:  # most invocations
             try:
                 results = turn.end(turn.begin(call, kind.methods.get(call.name), call.request))
             except self.faults as why:
@@ -114,7 +114,7 @@ class Errands:
         if getrefcount(turn.made) > 2 and turn.made is not None:  # the author's code has kept it
             seal(turn.made)
         turn.made = None  # which refers to the turn; no need for a garbage collection
-        return _answer(turn, results) if turn.notes else f"[{errand.number},[{results}]]"
+        return _answer(turn, results) if turn.notes else f"[{invocation.number},[{results}]]"
 
     def _new_turn(self, kind: Kind) -> Turn:
         """Return a turn for a kind with a policy or collections."""
@@ -122,12 +122,12 @@ class Errands:
             return EntriesTurn(self._read)
         return GuardedEntriesTurn(self._read) if kind.collections else GuardedTurn()
 
-    def _run_calls(self, turn: Turn, calls: list[ErrandCall]) -> str:
+    def _run_calls(self, turn: Turn, calls: list[InvocationCall]) -> str:
         """Return the results of the calls, or of the first ones."""
         methods = turn.kind.methods
         results: list[str] = []
         size = 0
-        room = Room(turn.errand.room) if turn.errand.room else None
+        room = Room(turn.invocation.room) if turn.invocation.room else None
         small = min(room.small, SURELY_FITS) if room else SURELY_FITS
         if self.host.observes:
             small = 0  # each call has to be concluded
@@ -172,15 +172,15 @@ class Errands:
         log_fault(why, "%s failed", turn.method.title)
         return turn.failed(why)
 
-    async def run_side_by_side(self, errand: Errand) -> str:
-        """Return the answer to an errand while others run, too."""
-        kind = self.kinds[errand.kind]
-        turn = (Turn() if kind.is_plain else self._new_turn(kind)).open(kind, errand, self.host)
+    async def run_side_by_side(self, invocation: Invocation) -> str:
+        """Return the answer to an invocation while others run, too."""
+        kind = self.kinds[invocation.kind]
+        turn = (Turn() if kind.is_plain else self._new_turn(kind)).open(kind, invocation, self.host)
         results: list[str] = []
         size = 0
-        room = Room(errand.room) if errand.room else None
+        room = Room(invocation.room) if invocation.room else None
         self.turn = turn
-        for call in errand.calls:
+        for call in invocation.calls:
             try:
                 async_call.set((turn, call))
                 if call.type in PREPARES:
@@ -215,6 +215,6 @@ class Errands:
         turn.made = None
         return _answer(turn, ",".join(results))
 
-    def _refuse(self, errand: Errand) -> str:
-        why = write(f"this worker has no kind {errand.kind}")
-        return f'[{errand.number},[["failed",{why}]]]'
+    def _refuse(self, invocation: Invocation) -> str:
+        why = write(f"this worker has no kind {invocation.kind}")
+        return f'[{invocation.number},[["failed",{why}]]]'

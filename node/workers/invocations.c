@@ -1,73 +1,74 @@
-/* Errands on their way: who gets which, and in which frames.
+/* Invocations on their way: who gets which, and in which frames.
  *
  * Frames leave at the end of a turn, with whatever has gathered. A worker that has two of them, and
  * has answered none, would only queue more; so the third waits a moment, and gets larger. Handlers
  * may take long while they wait for something themselves, so it does not wait for an answer.
  *
- * An errand cannot be taken back from a silent worker, which may have started it. So a worker that
- * has errands, and has been silent for a moment, must answer a ping before it gets more. */
+ * An invocation cannot be taken back from a silent worker, which may have started it. So a worker
+ * that has invocations, and has been silent for a moment, must answer a ping before it gets more.
+ */
 #include <stdio.h>
 
 #include "node/workers/workers_impl.h"
 
 enum {
-    FRAME_ERRANDS_MAX = 64,
-    FRAME_BYTES = 256 << 10, /* no errand is added to one that has so many */
+    FRAME_INVOCATIONS_MAX = 64,
+    FRAME_BYTES = 256 << 10, /* no invocation is added to one that has so many */
     BYTES_AHEAD = 4 << 20,   /* nor given to a worker that has so many to answer */
     FRAMES_WAIT_US = 1000,
     SILENT_MS = 10,
     TRIAL_MS = 50, /* for which a suspect is alone at first: most that are deadly are so at once */
 };
 
-static struct errand *errand_at(struct list *link)
+static struct invocation *invocation_at(struct list *link)
 {
-    return LIST_ENTRY(link, struct errand, link);
+    return LIST_ENTRY(link, struct invocation, link);
 }
 
 /* ---- beginning and ending ---- */
 
-void errand_init(struct errand *r)
+void invocation_init(struct invocation *r)
 {
     list_init(&r->link);
 }
 
-static void enqueue(struct workers *ws, struct errand *r, bool first)
+static void enqueue(struct workers *ws, struct invocation *r, bool first)
 {
-    INVARIANT(!errand_is_asked(r) && r->worker == NULL);
+    INVARIANT(!invocation_is_asked(r) && r->worker == NULL);
     struct worker_program *p = &ws->programs[r->program];
     list_push(r->suspect ? &p->suspects : first ? p->waiting.next : &p->waiting, &r->link);
     p->waiting_n++;
 }
 
-void errand_ask(struct workers *ws, struct errand *r)
+void invocation_ask(struct workers *ws, struct invocation *r)
 {
     enqueue(ws, r, r->is_urgent);
 }
 
-void errands__ask_first(struct workers *ws, struct errand *r)
+void invocations__ask_first(struct workers *ws, struct invocation *r)
 {
     enqueue(ws, r, true);
 }
 
-void errands__forgive(struct errand *r)
+void invocations__forgive(struct invocation *r)
 {
     r->suspect = r->again = false;
     r->charges = r->single_n = 0;
 }
 
-struct errand *errands__find(const struct worker *w, uint64_t number)
+struct invocation *invocations__find(const struct worker *w, uint64_t number)
 {
     /* Mostly the first. If thousands wait for their calls to one entity, that entity's is last. */
     for (struct list *l = w->out.next, *r = w->out.prev; l != &w->out; l = l->next, r = r->prev) {
-        if (errand_at(l)->number == number)
-            return errand_at(l);
-        if (errand_at(r)->number == number)
-            return errand_at(r);
+        if (invocation_at(l)->number == number)
+            return invocation_at(l);
+        if (invocation_at(r)->number == number)
+            return invocation_at(r);
     }
     return NULL;
 }
 
-void errands__drop(struct workers *ws, struct errand *r)
+void invocations__drop(struct workers *ws, struct invocation *r)
 {
     struct worker *w = r->worker;
     if (w->holder == r->number)
@@ -87,7 +88,7 @@ void errands__drop(struct workers *ws, struct errand *r)
     w->program->out_n--;
 }
 
-void errands__note_question(struct errand *r)
+void invocations__note_question(struct invocation *r)
 {
     if (r->asks_n++ > 0)
         return;
@@ -95,7 +96,7 @@ void errands__note_question(struct errand *r)
     r->worker->out_bytes -= r->bytes;
 }
 
-void errands__note_answer(struct errand *r)
+void invocations__note_answer(struct invocation *r)
 {
     INVARIANT(r->worker != NULL && r->asks_n > 0);
     if (--r->asks_n > 0)
@@ -104,18 +105,18 @@ void errands__note_answer(struct errand *r)
     r->worker->out_bytes += r->bytes;
 }
 
-void errands__cancel(struct workers *ws, struct errand *r)
+void invocations__cancel(struct workers *ws, struct invocation *r)
 {
     char text[64];
     int len = snprintf(text, sizeof text, "{\"cancel\":[%llu]}", (unsigned long long)r->number);
     workers__send(ws, r->worker, WORKER_FRAME, troupe_bytes(text, (size_t)len));
-    errands__drop(ws, r);
+    invocations__drop(ws, r);
 }
 
-void errand_recall(struct workers *ws, struct errand *r)
+void invocation_recall(struct workers *ws, struct invocation *r)
 {
     if (r->worker != NULL) {
-        errands__cancel(ws, r);
+        invocations__cancel(ws, r);
         return;
     }
     if (r->kept != NULL) {
@@ -128,8 +129,8 @@ void errand_recall(struct workers *ws, struct errand *r)
 
 /* ---- sending ---- */
 
-/* Adds the errand to the frame. False: there is nothing to ask any more. */
-static bool write(struct workers *ws, struct errand *r, struct json_text *t, bool first)
+/* Adds the invocation to the frame. False: there is nothing to ask any more. */
+static bool write(struct workers *ws, struct invocation *r, struct json_text *t, bool first)
 {
     size_t len = t->len;
     uint64_t number = ++ws->last_number;
@@ -146,7 +147,7 @@ static bool write(struct workers *ws, struct errand *r, struct json_text *t, boo
     return true;
 }
 
-static void note_sent(const struct workers *ws, struct worker *w, struct errand *r)
+static void note_sent(const struct workers *ws, struct worker *w, struct invocation *r)
 {
     r->worker = w;
     if (list_is_empty(&w->out))
@@ -158,7 +159,7 @@ static void note_sent(const struct workers *ws, struct worker *w, struct errand 
     w->program->out_n++;
 }
 
-/* Sends up to `max` of the errands in the list. Returns whether it has sent any. */
+/* Sends up to `max` of the invocations in the list. Returns whether it has sent any. */
 static bool send(struct workers *ws, struct worker *w, struct list *from, uint32_t max)
 {
     struct json_text t = {.arena = &ws->arena};
@@ -167,7 +168,7 @@ static bool send(struct workers *ws, struct worker *w, struct list *from, uint32
     uint32_t n = 0;
     json_text_put_literal(&t, "{\"do\":[");
     while (n < max && t.len < FRAME_BYTES && (node = list_pop(from)) != NULL) {
-        struct errand *r = errand_at(node);
+        struct invocation *r = invocation_at(node);
         w->program->waiting_n--;
         r->has_room = w->wants_room;
         if (!write(ws, r, &t, n == 0))
@@ -186,30 +187,31 @@ static bool send(struct workers *ws, struct worker *w, struct list *from, uint32
     return n > 0;
 }
 
-/* Returns how many errands run in the worker. */
+/* Returns how many invocations run in the worker. */
 static uint32_t running_n(const struct worker *w)
 {
     return w->out_n - w->asks_n;
 }
 
-/* Returns when the errand that the worker has got last has been alone for long enough. Others may
- * wait for it, and it may take long; so if the worker dies later on, all that are there will be
+/* Returns when the invocation that the worker has got last has been alone for long enough. Others
+ * may wait for it, and it may take long; so if the worker dies later on, all that are there will be
  * alone for longer the next time. */
 static uint64_t trial_end_ns(const struct worker *w)
 {
     uint64_t trial_ns = TRIAL_MS * NS_PER_MS;
-    return running_n(w) == 0 ? 0 : w->sent_ns + (trial_ns << 2 * errand_at(w->out.prev)->charges);
+    return running_n(w) == 0 ? 0
+                             : w->sent_ns + (trial_ns << 2 * invocation_at(w->out.prev)->charges);
 }
 
-const struct errand *errands__on_trial(const struct workers *ws, const struct worker *w)
+const struct invocation *invocations__on_trial(const struct workers *ws, const struct worker *w)
 {
     if (w->suspects_n == 0 || w->leaves) /* a worker that leaves may not have read it */
         return NULL;
     for (struct list *l = w->out.next; l != &w->out; l = l->next) {
-        if (w->out_n == 1 || (running_n(w) == 1 && errand_at(l)->asks_n == 0))
-            return errand_at(l);
+        if (w->out_n == 1 || (running_n(w) == 1 && invocation_at(l)->asks_n == 0))
+            return invocation_at(l);
     }
-    return ws->fx->now.mono_ns < trial_end_ns(w) ? errand_at(w->out.prev) : NULL;
+    return ws->fx->now.mono_ns < trial_end_ns(w) ? invocation_at(w->out.prev) : NULL;
 }
 
 static bool is_silent(const struct workers *ws, const struct worker *w)
@@ -227,24 +229,24 @@ static void ping_silent(struct workers *ws, struct worker_program *p)
     }
 }
 
-/* Returns the most errands that a worker should run. Those that have gathered while several workers
- * were silent must not all go to the one that speaks first. */
+/* Returns the most invocations that a worker should run. Those that have gathered while several
+ * workers were silent must not all go to the one that speaks first. */
 static uint32_t fair_share(const struct workers *ws, const struct worker_program *p)
 {
-    uint32_t errands_n = p->waiting_n, workers_n = 0;
+    uint32_t invocations_n = p->waiting_n, workers_n = 0;
     bool has_silent = false;
     for (struct list *l = p->workers.next; l != &p->workers; l = l->next) {
         const struct worker *w = LIST_ENTRY(l, struct worker, link);
         if (!workers__serves(w) || w->held_n > 0)
             continue;
-        errands_n += running_n(w);
+        invocations_n += running_n(w);
         workers_n++;
         has_silent |= is_silent(ws, w);
     }
-    return has_silent ? (errands_n + workers_n - 1) / workers_n : UINT32_MAX;
+    return has_silent ? (invocations_n + workers_n - 1) / workers_n : UINT32_MAX;
 }
 
-/* Returns how many errands the worker takes. */
+/* Returns how many invocations the worker takes. */
 static uint32_t room(const struct workers *ws, const struct worker *w)
 {
     uint32_t most_n = w->slots < w->program->share_n ? w->slots : w->program->share_n;
@@ -320,7 +322,7 @@ void workers_flush(struct workers *ws)
         p->share_n = fair_share(ws, p);
         while (!list_is_empty(&p->waiting) && (w = choose(ws, p)) != NULL) {
             uint32_t n = room(ws, w);
-            send(ws, w, &p->waiting, n < FRAME_ERRANDS_MAX ? n : FRAME_ERRANDS_MAX);
+            send(ws, w, &p->waiting, n < FRAME_INVOCATIONS_MAX ? n : FRAME_INVOCATIONS_MAX);
         }
     }
 }

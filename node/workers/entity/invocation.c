@@ -1,6 +1,7 @@
-/* See errand.h. Here are the callbacks of such kinds, and what the rest of this part asks of them.
+/* See invocation.h. Here are the callbacks of such kinds, and what the rest of this part asks of
+ * them.
  */
-#include "node/workers/entity/errand.h"
+#include "node/workers/entity/invocation.h"
 
 #include <stdlib.h>
 
@@ -9,7 +10,7 @@
 #include "node/history/history.h"
 #include "node/workers/entity/entries.h"
 
-/* A request and a state of so many bytes fit into a frame, beside other errands. */
+/* A request and a state of so many bytes fit into a frame, beside other invocations. */
 enum { CALL_BYTES_MAX = WORKER_FRAME_BYTES_MAX - (1 << 20) };
 
 /* ---- callbacks of such kinds ---- */
@@ -38,17 +39,17 @@ static int start(struct troupe_ctx *ctx, struct troupe_bytes saved, bool is_new,
     }
     if (saved.len > 0)
         memcpy(copy, saved.data, saved.len);
-    errand_init(&a->errand);
+    invocation_init(&a->invocation);
     list_init(&a->wants);
     a->es = ctx->es;
     a->e = ctx->e;
     a->state = troupe_bytes(copy, saved.len);
-    a->offer_n = ERRAND_CALLS_MAX;
+    a->offer_n = INVOCATION_CALLS_MAX;
     a->resumes = !is_new;
     a->moved = !ownership_is_held(ctx->es->ownership, entity__pid(ctx->es, ctx->e));
     a->begun = effects_random(ctx->es->fx);
     a->version = is_new ? ctx->kind->write_version : ctx->es->saved_version;
-    errands__take_code(ctx->es, a);
+    invocations__take_code(ctx->es, a);
     *state = a;
     return 0;
 }
@@ -70,21 +71,21 @@ static void stop(struct troupe_ctx *ctx, void *state, enum troupe_stop_reason re
     struct worker_entity *a = state;
     (void)reason;
     if (a->info != NULL || !entity__is_clean(a->e)) /* a reminder's run may be lost */
-        ctx->es->errands->again_until_ms[entity__pid(ctx->es, a->e)] = ctx->es->fx->now.wall_ms;
-    if (errand_is_asked(&a->errand))
-        errand_recall(ctx->es->workers, &a->errand);
-    if (ctx->es->errands->running == a)
-        ctx->es->errands->running = NULL;
-    errands__forget_questions(ctx->es, a);
-    errands__forget_asks(a);
-    errands__forget_traces(a);
-    errands__free_detached(ctx->es, NULL, a->detached);
+        ctx->es->invocations->again_until_ms[entity__pid(ctx->es, a->e)] = ctx->es->fx->now.wall_ms;
+    if (invocation_is_asked(&a->invocation))
+        invocation_recall(ctx->es->workers, &a->invocation);
+    if (ctx->es->invocations->running == a)
+        ctx->es->invocations->running = NULL;
+    invocations__forget_questions(ctx->es, a);
+    invocations__forget_asks(a);
+    invocations__forget_traces(a);
+    invocations__free_detached(ctx->es, NULL, a->detached);
     list_remove(&a->wants);
     free((void *)(uintptr_t)a->state.data);
     free((void *)(uintptr_t)a->parent.data);
-    errands__forget_offers(a);
+    invocations__forget_offers(a);
     letter_free(a->batch_view);
-    errands__drop_held(a);
+    invocations__drop_held(a);
     history__forget(a);
     free(a->start_effects);
     free(a->reread);
@@ -102,13 +103,13 @@ static size_t memory(const void *state)
 /* Runs a callback by the result that is there for it. */
 static enum troupe_outcome run(struct troupe_ctx *ctx, struct worker_entity *a)
 {
-    const struct errand_result *result = a->result;
+    const struct invocation_result *result = a->result;
     a->result = NULL;
     if (result->span.len > 0) /* the caller of the callback restores the trace */
         trace_begin(ctx->es->fx, result->span);
     ctx->result = result;
-    errands__note_caught(ctx, result);
-    return errands__apply(ctx, a, result);
+    invocations__note_caught(ctx, result);
+    return invocations__apply(ctx, a, result);
 }
 
 /* Returns whether other code may understand a request that the worker has found unfit. */
@@ -120,11 +121,11 @@ static bool holds_unfit(const struct troupe_ctx *ctx, struct worker_entity *a)
     if (ctx->m->hold == HOLD_NONE)
         return false;
     a->result = NULL;
-    ctx->m->errand = 0; /* the handler has not run, so the next attempt is not a repetition */
+    ctx->m->invocation = 0; /* the handler has not run, so the next attempt is not a repetition */
     return true;
 }
 
-/* Refuses what no worker can be asked; errands__write has found that out. */
+/* Refuses what no worker can be asked; invocations__write has found that out. */
 static enum troupe_outcome call(struct troupe_ctx *ctx, void *state, size_t method,
                                 struct troupe_bytes payload)
 {
@@ -134,9 +135,9 @@ static enum troupe_outcome call(struct troupe_ctx *ctx, void *state, size_t meth
         return (enum troupe_outcome)OUTCOME_NEEDS_WORKER;
     if (a->result != NULL)
         return run(ctx, a);
-    if (!errands__may_run(ctx->es, ctx->m))
-        return errands__turn_away(ctx);
-    if (ctx->m->errand == ERRAND_STRANGE)
+    if (!invocations__may_run(ctx->es, ctx->m))
+        return invocations__turn_away(ctx);
+    if (ctx->m->invocation == INVOCATION_STRANGE)
         return context__decline(ctx, TROUPE_INVALID_ARGUMENT, "the request is not valid JSON");
     if (payload.len + a->state.len > CALL_BYTES_MAX)
         return context__decline(ctx, TROUPE_RESOURCE_EXHAUSTED,
@@ -151,10 +152,10 @@ static enum troupe_outcome info(struct troupe_ctx *ctx, void *state, const struc
     struct worker_entity *a = state;
     (void)i;
     ctx->resumes = a->todo != 0 && a->resumes;
-    if (a->todo != 0 && errands__next_todo(a) != WORKER_UPGRADE)
+    if (a->todo != 0 && invocations__next_todo(a) != WORKER_UPGRADE)
         ctx->barred = BAR_ENTRIES;
     return a->result == NULL ? TROUPE_UNCHANGED : run(ctx, a);
 }
 
-const struct troupe_kind errand_callbacks = {
+const struct troupe_kind invocation_callbacks = {
     .start = start, .call = call, .info = info, .save = save, .stop = stop, .memory = memory};
