@@ -1,4 +1,4 @@
-"""The programs that story.py runs: nodes, the login server, and clients that call or watch."""
+"""The programs that scenario.py runs: nodes, the login server, and clients that call or watch."""
 import collections
 import json
 import os

@@ -1,5 +1,5 @@
 # promtool test rules alerts_long_test.yml
-# Stories of hours, which are evaluated less often than those of alerts_test.yml to take less time.
+# Scenarios of hours, which are evaluated less often than those of alerts_test.yml to take less time.
 rule_files: [alerts.yml]
 evaluation_interval: 1m
 

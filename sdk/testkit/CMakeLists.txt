@@ -1,4 +1,4 @@
-# A few nodes in one process, in virtual time: also for the stories in tests/sim.
+# A few nodes in one process, in virtual time: also for the scenarios in tests/sim.
 troupe_library(troupe_testcluster SOURCES cluster/testcluster.c cluster/calls.c cluster/store.c cluster/wire.c
   PUBLIC troupe_runtime troupe_storage_memory)
 

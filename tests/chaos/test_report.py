@@ -18,7 +18,7 @@ RUN = {"t": 1, "what": "run", "seed": 7, "command": "troupe-chaos --seed 7", "ab
 NAME = "a fault with a name that is long enough to need much room"
 
 
-def story(end):
+def scenario(end):
     yield {"t": 0.5, "what": "node", "node": "n1", "event": "started", "text": ""}
     yield RUN
     for i in range(200):
@@ -66,10 +66,10 @@ GOOD = {"t": 50.5, "what": "verdict", "load": "registers", "ok": True, "checked"
 WRONG = {"t": 50.6, "what": "violation", "load": "registers", "entity": "ledger/r-1", "text": "a value is lost",
          "history": [{"t": 50, "end": 50.1, "text": "put <7>", "outcome": "ok"}, {"t": 50.2, "end": None, "text": "read"}]}
 
-look(page(story([GOOD, END])), 1, "60 faults, every promise kept", "passed", "1,234", "no &lt;libfaketime&gt;", "51 faults")
-look(page([*story([GOOD, END]), *story([GOOD, END])]), 2, "120 faults, every promise kept")
-look(page([line for _ in range(15) for line in story([GOOD, END])]), 12, "900 faults", "3 more clusters")
-look(page(story([WRONG, dict(END, ok=False)])), 2, "a promise was broken", "a value is lost", "put &lt;7&gt;")
-look(page(story([])), 1, "did not come to its end")
+look(page(scenario([GOOD, END])), 1, "60 faults, every promise kept", "passed", "1,234", "no &lt;libfaketime&gt;", "51 faults")
+look(page([*scenario([GOOD, END]), *scenario([GOOD, END])]), 2, "120 faults, every promise kept")
+look(page([line for _ in range(15) for line in scenario([GOOD, END])]), 12, "900 faults", "3 more clusters")
+look(page(scenario([WRONG, dict(END, ok=False)])), 2, "a promise was broken", "a value is lost", "put &lt;7&gt;")
+look(page(scenario([])), 1, "did not come to its end")
 look(page([]), 0, "Nothing was tried")
 print("6 pages")

@@ -1,7 +1,8 @@
 #!/usr/bin/env python3
 """What does Kubernetes say to deploy/k8s? A real API server takes all of it, refuses unknown fields, and lets the
-pods into a namespace that only has room for restricted ones. Then stories that docs/operations/kubernetes.md tells: how
-machines are emptied, what becomes of a pod that sticks, and how clusters of kustomize and of Helm share a namespace.
+pods into a namespace that only has room for restricted ones. Then scenarios that docs/operations/kubernetes.md tells:
+how machines are emptied, what becomes of a pod that sticks, and how clusters of kustomize and of Helm share a
+namespace.
 
     test_kubernetes.py SOURCE
 """

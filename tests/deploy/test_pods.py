@@ -88,7 +88,7 @@ def a_zone_is_lost(plane, kubelet, clients):
     wait_settled(plane, kubelet, "others for %s" % " and ".join(one.name for one in lost), 5)
 
 
-def tell_story(plane, kubelet, clients):
+def tell_scenario(plane, kubelet, clients):
     wait_settled(plane, kubelet, "three pods", 3)
     check_inside(kubelet)
     with clients.calling("planned"):
@@ -118,7 +118,7 @@ def main():
                 machines(plane, NAMESPACE, {"troupe:local": (root, settings("troupe"))}, work) as kubelet, \
                 postgres(5432) as url, told(plane, work):
             start(plane, secret, url, work)
-            tell_story(plane, kubelet, Clients(BUILD, kubelet, ("--cluster-secret-file", secret)))
+            tell_scenario(plane, kubelet, Clients(BUILD, kubelet, ("--cluster-secret-file", secret)))
 
 
 main()

@@ -160,10 +160,10 @@ def main(chosen: list[str]) -> None:
         clients = Clients(str(OLD_BUILD), kubelet, ("--cluster-secret-file", str(secret)))
         cluster = Cluster(plane, kubelet, clients, Path(work))
         stack.callback(kubelet.check)
-        for tool, story in {"helm": with_helm, "kustomize": with_kustomize}.items():
+        for tool, scenario in {"helm": with_helm, "kustomize": with_kustomize}.items():
             if not chosen or tool in chosen:
                 with new_database(plane), told(plane, work):
-                    story(cluster)
+                    scenario(cluster)
                     wait_for("the pods have ended", lambda: not cluster.images(), SOON_S)
 
 

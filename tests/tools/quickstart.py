@@ -58,7 +58,7 @@ with tempfile.TemporaryDirectory() as directory:
     (root / "tools").mkdir()
     (root / "apps/gigbook").mkdir(parents=True)
     shutil.copy(quickstart, root / "tools")
-    (root / "apps/gigbook/story.py").write_text(DEMO)
+    (root / "apps/gigbook/scenario.py").write_text(DEMO)
     (root / "cmake").symlink_to(shutil.which("true"))
     for stop, code in (None, 0), (None, 1), (signal.SIGINT, 0), (signal.SIGTERM, 1):
         check_ending(root, stop, code)

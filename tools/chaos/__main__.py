@@ -11,7 +11,7 @@ import time
 
 import kills
 import scenes
-import story
+import summary
 from cluster import ALL_LOADS, LOADS
 from external import WrongHook
 from play import Play
@@ -114,7 +114,7 @@ class Run:
             print("troupe-chaos: %s is not empty: pass a new directory to --keep" % self.folder, file=sys.stderr)
             sys.exit(WRONG_USAGE)
         os.chmod(self.folder, 0o755)  # the database has a user of its own
-        self.record, self.totals = Record(os.path.join(self.folder, "record.jsonl")), story.Totals()
+        self.record, self.totals = Record(os.path.join(self.folder, "record.jsonl")), summary.Totals()
         self.number, self.without_faults = 0, 0  # scenes; those that do not have the faults that were asked for
 
     def say(self, text=""):
@@ -257,10 +257,10 @@ class Run:
             if not self.options.keep:
                 shutil.rmtree(self.folder)
             return WRONG_USAGE
-        for line in story.table(totals.survived):
+        for line in summary.table(totals.survived):
             self.say(line)
         self.say()
-        for line in story.verdicts(totals.verdicts, totals.violations):
+        for line in summary.verdicts(totals.verdicts, totals.violations):
             self.say(line)
         for what, why in [(f.name, f.skip) for f in totals.skipped] + [(s.about, why) for s, why in totals.skipped_scenes]:
             self.say("skipped: %s: %s" % (what, why))

@@ -1,11 +1,11 @@
-"""What can go wrong. A fault begins, lasts for a while, and ends; both return a line for the story."""
+"""What can go wrong. A fault begins, lasts for a while, and ends; both return a line for the record."""
 from losses import PROCESS
 
 RESTART_S = 90
 
 
 class Fault:
-    """begin(dice) does it, end() undoes it, and may be None. Both return soon, with a line for the story.
+    """begin(dice) does it, end() undoes it, and may be None. Both return soon, with a line for the record.
 
     seconds   how long it lasts, from … to
     skip      why it cannot be done here; "": it can

@@ -1,5 +1,5 @@
 /* What is going to happen in a simulated world: functions to be called at points in virtual time;
- * those of the same time in the order in which they were put down, so that a story depends on
+ * those of the same time in the order in which they were put down, so that a scenario depends on
  * nothing but its seed. A 4-ary heap: shallow, and the children of one entry lie side by side. */
 #ifndef TROUPE_TOOLS_SIM_AGENDA_H
 #define TROUPE_TOOLS_SIM_AGENDA_H

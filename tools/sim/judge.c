@@ -278,7 +278,7 @@ static void judge_row(struct world *w, const struct run *run, const struct store
                    run->number);
 }
 
-/* Fails the story if a scripted handler has seen a broken promise. */
+/* Fails the scenario if a scripted handler has seen a broken promise. */
 static void judge_complaint(struct world *w, const struct store_key *key,
                             const struct store_row *row)
 {

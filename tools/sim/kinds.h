@@ -6,7 +6,7 @@
 
 enum { SIM_KINDS = 7, SIM_KINDS_FEW = 6 };
 
-/* Each list has one more at its end, for stories with GROUP_KEEPERS. */
+/* Each list has one more at its end, for scenarios with GROUP_KEEPERS. */
 extern const struct troupe_kind *const sim_kinds[SIM_KINDS + 1];
 /* Without one: for each of the two that most calls are for. */
 extern const struct troupe_kind *const sim_kinds_few[2][SIM_KINDS_FEW + 1];

@@ -1,6 +1,6 @@
-/* The entities of an author's kinds that a story knows of: those that were called, and those that
- * some node has saved. Of each it knows what clients were promised: a version that was acknowledged
- * as durable is in the store from then on, or a later one. */
+/* The entities of an author's kinds that a scenario knows of: those that were called, and those
+ * that some node has saved. Of each it knows what clients were promised: a version that was
+ * acknowledged as durable is in the store from then on, or a later one. */
 #ifndef TROUPE_TOOLS_SIM_KNOWN_H
 #define TROUPE_TOOLS_SIM_KNOWN_H
 
@@ -34,7 +34,7 @@ struct known_all {
     struct known *first, **last;
     size_t n;
     struct known *buckets[KNOWN_BUCKETS];
-    struct arena arena; /* of everything here, to the end of the story */
+    struct arena arena; /* of everything here, to the end of the scenario */
 };
 
 void known_open(struct known_all *all, struct world *w);

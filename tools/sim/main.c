@@ -1,4 +1,4 @@
-/* troupe-sim: stories of whole clusters in virtual time, one per seed, for as long as one likes;
+/* troupe-sim: scenarios of whole clusters in virtual time, one per seed, for as long as one likes;
  * with the simulator's own kinds, or with those of a plug-in (plugin.h). */
 #include <getopt.h>
 #include <inttypes.h>
@@ -20,7 +20,7 @@ enum {
     OPTION_GROUP = 256,
     ALWAYS_N = 17,
     PLUGIN_MINUTES_MAX = 60
-}; /* all calls of a story are kept in memory */
+}; /* all calls of a scenario are kept in memory */
 
 struct request {
     uint64_t from, to;
@@ -264,7 +264,7 @@ static void print_verdicts(const struct world_stats *s)
                i + 1 < EXCUSES ? "," : "\n");
 }
 
-static void print_story(const struct world *w, uint64_t seed)
+static void print_scenario(const struct world *w, uint64_t seed)
 {
     const struct world_stats *s = &w->stats;
     printf("seed %-5" PRIu64 " %s trace %016" PRIx64 ": %" PRIu64 " ops, %" PRIu64 " acks (%" PRIu64
@@ -326,7 +326,7 @@ static void print_failure(const struct request *r, uint64_t seed)
     struct world_options options = options_of(r, seed);
     options.trace = true;
     options.trace_all = false;
-    story_tell(&w, &options);
+    scenario_tell(&w, &options);
     if (r->options.plugin == NULL)
         world_print_failure(&w, stdout);
     else
@@ -347,7 +347,7 @@ static int run(void *data)
         struct world_options options = options_of(r, seed);
         if (options.plugin != NULL)
             options.plugin->shared->seed = seed;
-        bool well = story_tell(&w, &options);
+        bool well = scenario_tell(&w, &options);
         hash = (hash ^ w.hash) * UINT64_C(0x100000001B3);
         virtual_ns += w.now_ns - WORLD_BEGIN_NS;
         failed += !well;
@@ -356,7 +356,7 @@ static int run(void *data)
         if (options.plugin != NULL && (!r->quiet || !well))
             telling_print_line(&w, seed, stdout);
         else if (!r->quiet || !well)
-            print_story(&w, seed);
+            print_scenario(&w, seed);
         if (options.trace && well)
             world_print_failure(&w, stdout);
         world_close(&w);

@@ -28,7 +28,7 @@ enum {
     ENTITIES_MAX = 5,
     MEMBERS_MIN = 32,
     SMALL_CACHE_BYTES = 4000, /* some dozen entries */
-    MONO_BASE_S_MIN = 10000,  /* more than all standstills of a story together */
+    MONO_BASE_S_MIN = 10000,  /* more than all standstills of a scenario together */
 };
 
 /* What a node logs about itself. */

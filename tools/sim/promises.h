@@ -42,7 +42,7 @@ struct promises {
 
 /* ---- promises.c ---- */
 
-/* Makes w->promises, if the story has trails. */
+/* Makes w->promises, if the scenario has trails. */
 void promises_open(struct world *w);
 void promises_close(struct world *w);
 /* Returns what is known of the entity; NULL: it is not watched. */

@@ -1,5 +1,5 @@
-/* The state of one story: several complete runtimes, a simulated store, a network and clocks. The
- * same seed gives the same trace hash. README.md lists the parts of the simulator.
+/* The state of one scenario: several complete runtimes, a simulated store, a network and clocks.
+ * The same seed gives the same trace hash. README.md lists the parts of the simulator.
  *
  *   clients ──requests──▶ ports.c ──▶ nodes.c: step, collect ──▶ disk.c ──▶ storage/memory
  *      ▲                    ▲              │ frames, peers           │
@@ -16,7 +16,7 @@
  *   - The store (disk.c) can be cut off, be slow, lose answers, crash, and execute requests long
  *     after they were given up. After a failover it lacks the last commits, and the former primary
  *     may still serve some connections (deposed.c).
- *   - Workers (workers/processes.h) run most kinds in half of the stories.
+ *   - Workers (workers/processes.h) run most kinds in half of the scenarios.
  *   - Clients (workloads/) retry with their request ids.
  *
  * What is checked, at every step (judge.c):
@@ -101,7 +101,7 @@ enum stage {
 };
 
 /* One run of a node: from its start to its crash or stop. What remains of it is kept to the end of
- * the story, the runtime only until its last store request is through (a zombie). */
+ * the scenario, the runtime only until its last store request is through (a zombie). */
 struct run {
     struct run *next;
     struct runtime *rt;
@@ -395,13 +395,13 @@ struct world {
     struct planners *planners;
     struct watchers *watchers;
     struct traps *traps;
-    struct promises *promises;   /* NULL: the story has no trails */
-    struct keepers *keepers;     /* NULL: the story has none */
-    struct processes *processes; /* NULL: the story has no workers */
-    struct projects *projects;   /* NULL: the story has no tasks */
-    struct journals *journals;   /* NULL: the story has no collections */
-    struct wallets *wallets;     /* NULL: the story has no transactions */
-    struct combined *combined;   /* NULL: the story lacks the combined workload */
+    struct promises *promises;   /* NULL: the scenario has no trails */
+    struct keepers *keepers;     /* NULL: the scenario has none */
+    struct processes *processes; /* NULL: the scenario has no workers */
+    struct projects *projects;   /* NULL: the scenario has no tasks */
+    struct journals *journals;   /* NULL: the scenario has no collections */
+    struct wallets *wallets;     /* NULL: the scenario has no transactions */
+    struct combined *combined;   /* NULL: the scenario lacks the combined workload */
     struct tickets *tickets;
     struct releases *releases;
     struct meters *meters;
@@ -568,7 +568,7 @@ bool failover_is_shaking(const struct world *w);
 /* ---- clients.c ---- */
 void clients_open(struct world *w);
 void clients_close(struct world *w);
-/* Draws the level of a call that need not be durable. It is sometimes `replica` in stories with
+/* Draws the level of a call that need not be durable. It is sometimes `replica` in scenarios with
  * trails, whose strikes aim at owners. */
 enum troupe_ack clients_draw_ack(struct world *w);
 /* A call of a ledger, as those in batches.c do it, too. */
@@ -608,12 +608,12 @@ void faults_end(struct world *w);
 /* Starts what is down. */
 void faults_restart(struct world *w);
 
-/* ---- story.c ---- */
-/* Opens the world and tells the story of a seed; false: a promise was broken. */
-bool story_tell(struct world *w, const struct world_options *options);
+/* ---- scenario.c ---- */
+/* Opens the world and tells the scenario of a seed; false: a promise was broken. */
+bool scenario_tell(struct world *w, const struct world_options *options);
 /* Returns whether the run that the store names as the owner serves the partition. */
-bool story_is_served(const struct world *w, uint32_t pid);
+bool scenario_is_served(const struct world *w, uint32_t pid);
 /* Starts what is down, and waits until all nodes serve all partitions. */
-void story_wait_for_calm(struct world *w);
+void scenario_wait_for_calm(struct world *w);
 
 #endif

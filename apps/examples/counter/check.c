@@ -1,5 +1,5 @@
 /* What must be true of counters, whatever befalls the cluster. troupe-sim runs this at the end of
- * each of its stories (docs/reference/c-testing.md). */
+ * each of its scenarios (docs/reference/c-testing.md). */
 #include "troupe/check.h"
 #include "counter.pb-c.h"
 

@@ -1,8 +1,9 @@
-/* A few nodes in one process, for stories: the real runtimes on one memory store, in virtual time,
- * over a network that takes a millisecond and loses nothing but what a test cuts. The way to the
- * store can be slow, lose requests and answers, and outlive the node that has sent them. A test
- * tells a story and looks at each step of it; what goes wrong by itself, by dice, is the business
- * of whoever sets on_store (tests/sim/fixtures/single.h), and of the cluster's simulator. */
+/* A few nodes in one process, for scenarios: the real runtimes on one memory store, in virtual
+ * time, over a network that takes a millisecond and loses nothing but what a test cuts. The way to
+ * the store can be slow, lose requests and answers, and outlive the node that has sent them. A test
+ * tells a scenario and looks at each step of it; what goes wrong by itself, by dice, is the
+ * business of whoever sets on_store (tests/sim/fixtures/single.h), and of the cluster's simulator.
+ */
 #ifndef TROUPE_SDK_TESTKIT_CLUSTER_TESTCLUSTER_H
 #define TROUPE_SDK_TESTKIT_CLUSTER_TESTCLUSTER_H
 

@@ -161,11 +161,11 @@ def who_expires_gives_its_partitions_away(stack, work):
 
 
 def main():
-    for story in (a_node_serves_on_after_sigterm, who_waits_for_its_name_has_started, the_first_revocation_needs_no_restart,
+    for scenario in (a_node_serves_on_after_sigterm, who_waits_for_its_name_has_started, the_first_revocation_needs_no_restart,
                   who_expires_gives_its_partitions_away):
-        print(story.__name__, flush=True)
+        print(scenario.__name__, flush=True)
         with tempfile.TemporaryDirectory() as work, contextlib.ExitStack() as stack:
-            story(stack, work)
+            scenario(stack, work)
 
 
 main()

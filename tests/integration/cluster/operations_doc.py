@@ -18,7 +18,7 @@ from installed_tree import fail
 THREE = ("node-1", "node-2", "node-3")
 COUNTERS = 300
 # The sections to run, in order. deploy_doc, test_recover and test_restore cover deployment and backups.
-STORY = {
+SCENARIO = {
     "postgresql.md": ("Roles", "Schema migrations", "Switch an existing database to two roles", "Locks and long transactions"),
     "monitoring.md": ("", "Tasks", "Logs"),
     "upgrades.md": ("Upgrade Troupe", "Add and remove nodes", "Rename a cluster", "Rename a node", "Remove tombstones"),
@@ -31,7 +31,7 @@ def page(name):
         return file.read()
 
 
-class Story:
+class Scenario:
     """What happens before the commands of a section, and what must be true after them."""
 
     def __init__(self, cluster, database):
@@ -159,19 +159,19 @@ class Story:
 def main():
     with running(BUILD) as (cluster, database):
         os.chdir(cluster.work)  # for files that commands write
-        story, ran = Story(cluster, database), 0
-        for name, headings in STORY.items():
+        scenario, ran = Scenario(cluster, database), 0
+        for name, headings in SCENARIO.items():
             found = blocks(page("operations/" + name))
             for heading in headings:
-                story.before(heading)
-                count = sum(story.run(*block) for block in found if block[0] == heading)
+                scenario.before(heading)
+                count = sum(scenario.run(*block) for block in found if block[0] == heading)
                 if count == 0:
                     fail("%s has no commands under '%s'" % (name, heading))
                 ran += count
-                story.after(heading)
-        story.change_password(page("operations/postgresql.md"))
-        ran += sum(story.run(*block) for block in blocks(page("reference/alerts.md")))
-        story.lose_database()
+                scenario.after(heading)
+        scenario.change_password(page("operations/postgresql.md"))
+        ran += sum(scenario.run(*block) for block in blocks(page("reference/alerts.md")))
+        scenario.lose_database()
         cluster.run("journalctl | troupe explain - >/dev/null")  # there is something about each line
     if ran < 40:
         fail("only %d blocks of commands were found: are the pages written in another way?" % ran)

@@ -1,4 +1,4 @@
-/* Saves under their run's lock (functions_saves.sql) against a real server. The stories of the
+/* Saves under their run's lock (functions_saves.sql) against a real server. The scenarios of the
  * fence are played with the functions as they are, and with mutants of them, which they must catch.
  */
 #include <libpq-fe.h>
@@ -24,7 +24,7 @@ extern const char store_postgres_functions[];
 static const struct store_fixture FIXTURE = {.name = "postgres"};
 static struct pg_fixture server;
 
-/* A cluster of its own for each story. Run "a" owns partition 5, and has saved "x" in it. */
+/* A cluster of its own for each scenario. Run "a" owns partition 5, and has saved "x" in it. */
 static struct {
     struct contract_store a, b;
     PGconn *other; /* a session of another program */
@@ -109,7 +109,7 @@ static bool waits(const struct contract_request *q, long n)
     return !q->done;
 }
 
-/* ---- stories: each returns whether the fence has held ---- */
+/* ---- scenarios: each returns whether the fence has held ---- */
 
 static bool save_waits_for(const char *takeover)
 {
@@ -316,9 +316,9 @@ static bool purge_waits_for_rescue(void)
 }
 
 static const struct {
-    bool (*story)(void);
+    bool (*scenario)(void);
     const char *mutant, *text, *instead;
-} STORIES[] = {
+} SCENARIOS[] = {
     {save_waits_for_transfer, "lock and check in one statement",
      "o_holder := troupe.run_share(troupe.run_key(p_cluster, p_name, p_generation), true);",
      "SELECT troupe.run_share(troupe.run_key(p_cluster, p_name, p_generation), true),"
@@ -351,10 +351,10 @@ static const struct {
 static void the_fence_holds(void **state)
 {
     (void)state;
-    for (size_t i = 0; i < sizeof STORIES / sizeof STORIES[0]; i++) {
+    for (size_t i = 0; i < sizeof SCENARIOS / sizeof SCENARIOS[0]; i++) {
         begin(CONTRACT_DEADLINE_MS);
-        if (!STORIES[i].story())
-            fail_msg("as if %s", STORIES[i].mutant);
+        if (!SCENARIOS[i].scenario())
+            fail_msg("as if %s", SCENARIOS[i].mutant);
         end();
     }
 }
@@ -479,13 +479,13 @@ static void mutate(const char *text, const char *instead)
 static void mutants_are_caught(void **state)
 {
     (void)state;
-    for (size_t i = 0; i < sizeof STORIES / sizeof STORIES[0]; i++) {
+    for (size_t i = 0; i < sizeof SCENARIOS / sizeof SCENARIOS[0]; i++) {
         begin(CONTRACT_DEADLINE_MS);
-        mutate(STORIES[i].text, STORIES[i].instead);
-        bool held = STORIES[i].story();
+        mutate(SCENARIOS[i].text, SCENARIOS[i].instead);
+        bool held = SCENARIOS[i].scenario();
         sql(store_postgres_functions);
         if (held)
-            fail_msg("not caught: %s", STORIES[i].mutant);
+            fail_msg("not caught: %s", SCENARIOS[i].mutant);
         end();
     }
 }

@@ -43,7 +43,7 @@ def nothing(_):
     return False
 
 
-class Story:
+class Scenario:
     def __init__(self, t, reader, troupe):
         self.t, self.reader, self.type, self.troupe = t, reader, reader.type, troupe
         self.old_answers = None
@@ -266,9 +266,9 @@ class Story:
 def main():
     with tables(sys.argv[1], "postgres") as t, Reader(t, python_with_django()) as reader:
         with Client(reader.address["127.0.0.1:7700"], timeout=60) as troupe:
-            story = Story(t, reader, troupe)
-            for step in (story.rows_as_entities, story.new_features, story.one_country_moves, story.all_move,
-                         story.fewer_writes, story.more_nodes, story.all_the_way_back):
+            scenario = Scenario(t, reader, troupe)
+            for step in (scenario.rows_as_entities, scenario.new_features, scenario.one_country_moves, scenario.all_move,
+                         scenario.fewer_writes, scenario.more_nodes, scenario.all_the_way_back):
                 began = time.monotonic()
                 step()
                 print("%s: %.1f s" % (step.__name__, time.monotonic() - began), flush=True)

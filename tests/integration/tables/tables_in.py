@@ -41,7 +41,7 @@ def name_of(t, venue):
     return t.get("venue/%d" % venue)["place"]["name"]
 
 
-def story(t):
+def scenario(t):
     t.node("n1")
     t.sample(venues=20)
     t.troupe("map", "use", t.map("venue"))
@@ -74,7 +74,7 @@ def story(t):
     wait("the map is gone", lambda: "does not exist" in t.troupe("get", "venue/1", codes=range(256)))
 
 
-def story_of_a_worker(t):
+def scenario_of_a_worker(t):
     """A kind in Python, whose worker is asked for each state."""
     t.stop("n1")
     t.node("n1", "--worker", "env PYTHONPATH=%s %s -B -m troupe %s" % (SDK, sys.executable, write("fan.py", FAN)), "--worker-copies", "1")
@@ -127,5 +127,5 @@ def figures(t):
 
 if __name__ == "__main__":
     with tables(sys.argv[1], sys.argv[2]) as opened:
-        for run in [figures] if "--figures" in sys.argv else [story, story_of_a_worker]:
+        for run in [figures] if "--figures" in sys.argv else [scenario, scenario_of_a_worker]:
             run(opened)

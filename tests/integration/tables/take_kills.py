@@ -168,7 +168,7 @@ def type_it_again(s: Stage, told: Told, what: str, command: subprocess.Popen[byt
     nothing_is_amiss(s, told)
 
 
-# ---- stories ----
+# ---- scenarios ----
 
 def killed_at_a_gate(s: Stage, told: Told, what: str, step: int, victim: Victim) -> None:
     gate = Session(s.t.url)

@@ -1,10 +1,10 @@
 /* A policy decides calls, views and clients' transactions, on several nodes. */
 #include "tests/sim/access/folder.h"
 static struct troupe_kind tray_kind; /* a folder without the policy */
-#define STORIES_KINDS &folder_kind, &tray_kind
+#define SCENARIOS_KINDS &folder_kind, &tray_kind
 #include "node/runtime/runtime_impl.h"
 #include "proto/transaction.h"
-#include "tests/sim/fixtures/stories.h"
+#include "tests/sim/fixtures/scenarios.h"
 
 #define DENIED               TROUPE_PERMISSION_DENIED
 #define EXPECT(status_, ...) assert_int_equal(call(__VA_ARGS__).status, status_)
@@ -425,24 +425,24 @@ int main(void)
     tray_kind.name = "tray";
     tray_kind.policy = NULL;
     const struct CMUnitTest tests[] = {
-        STORY(whatever_is_not_listed_is_denied),
-        STORY(losing_an_own_role_stops_the_next_call_but_no_retry),
-        STORY(an_inherited_role_works_at_once_and_ends_in_five_seconds),
-        STORY(a_restarted_entity_does_not_renew_earlier_roles),
-        STORY(unchanged_entities_renew_roles_without_the_callback),
-        STORY(the_cache_tells_claims_apart_and_ends_at_a_clock_jump),
-        STORY(a_chain_has_three_parents),
-        STORY(a_denial_by_name_loads_no_entity),
-        STORY(a_failing_callback_denies),
-        STORY(an_unreachable_parent_stops_only_inherited_roles),
-        STORY(the_trial_call_of_a_circuit_breaker_gets_its_roles),
-        STORY(a_stuck_node_delays_no_other_roles),
-        STORY(a_request_keeps_its_order_while_roles_are_fetched),
-        STORY(each_call_of_a_transaction_is_checked),
-        STORY(an_unprotected_coordinator_replays_only_for_the_same_caller),
-        STORY(a_thousand_callers_share_a_few_requests),
-        STORY(ids_that_do_not_exist_leave_nothing),
-        STORY(a_rollback_does_not_open_a_kind),
+        SCENARIO(whatever_is_not_listed_is_denied),
+        SCENARIO(losing_an_own_role_stops_the_next_call_but_no_retry),
+        SCENARIO(an_inherited_role_works_at_once_and_ends_in_five_seconds),
+        SCENARIO(a_restarted_entity_does_not_renew_earlier_roles),
+        SCENARIO(unchanged_entities_renew_roles_without_the_callback),
+        SCENARIO(the_cache_tells_claims_apart_and_ends_at_a_clock_jump),
+        SCENARIO(a_chain_has_three_parents),
+        SCENARIO(a_denial_by_name_loads_no_entity),
+        SCENARIO(a_failing_callback_denies),
+        SCENARIO(an_unreachable_parent_stops_only_inherited_roles),
+        SCENARIO(the_trial_call_of_a_circuit_breaker_gets_its_roles),
+        SCENARIO(a_stuck_node_delays_no_other_roles),
+        SCENARIO(a_request_keeps_its_order_while_roles_are_fetched),
+        SCENARIO(each_call_of_a_transaction_is_checked),
+        SCENARIO(an_unprotected_coordinator_replays_only_for_the_same_caller),
+        SCENARIO(a_thousand_callers_share_a_few_requests),
+        SCENARIO(ids_that_do_not_exist_leave_nothing),
+        SCENARIO(a_rollback_does_not_open_a_kind),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

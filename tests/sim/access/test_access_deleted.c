@@ -2,11 +2,11 @@
 #include "troupe/entity.h"
 
 static struct troupe_kind org_kind, note_kind; /* a note is an org without roles */
-#define STORIES_KINDS &org_kind, &note_kind
+#define SCENARIOS_KINDS &org_kind, &note_kind
 #include "inventory.pb-c.h"
 #include "proto/pack.h"
 #include "proto/transaction.h"
-#include "tests/sim/fixtures/stories.h"
+#include "tests/sim/fixtures/scenarios.h"
 
 enum { FOUND, CLOSE, LOOK, REFUSE, SEND, METHODS_N };
 enum { DAY_MS = 24 * 3600000 };
@@ -301,16 +301,16 @@ int main(void)
     note_kind.name = "note";
     note_kind.policy = &without_roles;
     const struct CMUnitTest tests[] = {
-        STORY(a_stranger_cannot_reuse_the_id_until_a_purge),
-        STORY(a_list_says_whether_its_kind_is_claimable),
-        STORY(roles_can_create_it_again),
-        STORY(a_late_message_does_not_free_the_id),
-        STORY(a_kind_without_roles_reserves_nothing),
-        STORY(a_sweep_keeps_the_tombstones_of_parents),
-        STORY(a_row_with_only_a_receipt_is_no_deletion),
-        STORY(a_handoff_keeps_the_difference),
-        STORY(only_a_committed_transaction_reserves_an_id),
-        STORY(a_timer_of_start_does_not_free_the_id),
+        SCENARIO(a_stranger_cannot_reuse_the_id_until_a_purge),
+        SCENARIO(a_list_says_whether_its_kind_is_claimable),
+        SCENARIO(roles_can_create_it_again),
+        SCENARIO(a_late_message_does_not_free_the_id),
+        SCENARIO(a_kind_without_roles_reserves_nothing),
+        SCENARIO(a_sweep_keeps_the_tombstones_of_parents),
+        SCENARIO(a_row_with_only_a_receipt_is_no_deletion),
+        SCENARIO(a_handoff_keeps_the_difference),
+        SCENARIO(only_a_committed_transaction_reserves_an_id),
+        SCENARIO(a_timer_of_start_does_not_free_the_id),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

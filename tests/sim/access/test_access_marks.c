@@ -2,11 +2,11 @@
 #include "tests/sim/access/folder.h"
 
 static struct troupe_kind box_kind;
-#define STORIES_KINDS &folder_kind, &box_kind
+#define SCENARIOS_KINDS &folder_kind, &box_kind
 #include "common/acl/acl.h"
 #include "proto/transaction.h"
 #include "sdk/testkit/cluster/impl.h"
-#include "tests/sim/fixtures/stories.h"
+#include "tests/sim/fixtures/scenarios.h"
 
 #define DENIED TROUPE_PERMISSION_DENIED
 
@@ -108,9 +108,9 @@ static void a_bypass_for_one_id_does_not_mark_every_call(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        STORY(a_rule_for_policies_opens_nothing_that_lacks_one),
-        STORY(a_rule_for_policies_opens_no_copied_view),
-        STORY(each_call_of_a_transaction_needs_its_own_bypass),
+        SCENARIO(a_rule_for_policies_opens_nothing_that_lacks_one),
+        SCENARIO(a_rule_for_policies_opens_no_copied_view),
+        SCENARIO(each_call_of_a_transaction_needs_its_own_bypass),
         cmocka_unit_test(a_bypass_for_one_id_does_not_mark_every_call),
     };
     box_kind = folder_kind;

@@ -1,8 +1,8 @@
 /* A folder's rules hold for the calls that another entity makes for a client, on several nodes. */
 #include "tests/sim/access/folder.h"
 static struct troupe_kind clerk_kind;
-#define STORIES_KINDS &folder_kind, &clerk_kind
-#include "tests/sim/fixtures/stories.h"
+#define SCENARIOS_KINDS &folder_kind, &clerk_kind
+#include "tests/sim/fixtures/scenarios.h"
 
 /* ---- a clerk has no policy and no state, and calls the folder of the payload "ID METHOD" ---- */
 
@@ -69,7 +69,7 @@ static struct troupe_kind clerk_kind = {.name = "clerk",
                                         .save = save,
                                         .stop = stop};
 
-/* ---- stories ---- */
+/* ---- scenarios ---- */
 
 static char folders[2][8]; /* the ids of folders on nodes 0 and 1 */
 
@@ -186,9 +186,9 @@ static void the_roles_at_the_delivery_count(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        STORY(a_rule_holds_however_the_call_arrives),
-        STORY(the_rule_of_the_view_holds_for_reads_of_the_state),
-        STORY(the_roles_at_the_delivery_count),
+        SCENARIO(a_rule_holds_however_the_call_arrives),
+        SCENARIO(the_rule_of_the_view_holds_for_reads_of_the_state),
+        SCENARIO(the_roles_at_the_delivery_count),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -2,9 +2,9 @@
 #include "troupe/entity.h"
 
 static struct troupe_kind protected_leaf;
-#define STORIES_KINDS &protected_leaf
+#define SCENARIOS_KINDS &protected_leaf
 #include "inventory.pb-c.h"
-#include "tests/sim/fixtures/keeper_stories.h"
+#include "tests/sim/fixtures/keeper_scenarios.h"
 
 static int roles(struct troupe_ctx *ctx, const void *state)
 {
@@ -90,10 +90,10 @@ int main(void)
         {"add", "owner"}, {"decline", "@user"}, {"plan", "@user"}, {"drop", "@user"}};
     static const struct troupe_policy policy = {
         .roles = roles, .calls = rules, .calls_n = 4, .view = "owner"};
-    const struct CMUnitTest tests[] = {STORY(a_denied_call_takes_nothing),
-                                       STORY(only_a_deletion_reserves_an_id),
-                                       STORY(an_export_does_not_reserve_what_was_given_back),
-                                       STORY(the_application_can_revoke_a_role)};
+    const struct CMUnitTest tests[] = {SCENARIO(a_denied_call_takes_nothing),
+                                       SCENARIO(only_a_deletion_reserves_an_id),
+                                       SCENARIO(an_export_does_not_reserve_what_was_given_back),
+                                       SCENARIO(the_application_can_revoke_a_role)};
     protected_leaf = leaf_kind;
     protected_leaf.policy = &policy;
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -1,7 +1,7 @@
 troupe_test(test_cluster_history LABELS sim SOURCES test_cluster_history.c LIBS cluster_sim)
 troupe_test(test_cluster_judge LABELS sim SOURCES test_cluster_judge.c LIBS cluster_sim)
 troupe_test(test_cluster_sim LABELS sim extended TIMEOUT 900 SOURCES test_cluster_sim.c LIBS cluster_sim)
-target_compile_definitions(test_cluster_sim PRIVATE FEW_STORIES)
+target_compile_definitions(test_cluster_sim PRIVATE FEW_SCENARIOS)
 troupe_test(test_cluster_sim_soak TIMEOUT 1800 SOURCES test_cluster_sim.c LIBS cluster_sim)
 troupe_test_options(test_cluster_sim SLOTS 2 COST 500)
 troupe_test_options(test_cluster_sim_soak GROUP soak LABELS release SLOTS BUSY COST 1000)

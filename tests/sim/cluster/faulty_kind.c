@@ -103,7 +103,7 @@ static enum troupe_outcome info(struct troupe_ctx *ctx, void *state, const struc
 static enum troupe_outcome call(struct troupe_ctx *ctx, void *state, size_t method,
                                 struct troupe_bytes payload)
 {
-    static unsigned calls_n; /* outside of the entity: no story can be told again */
+    static unsigned calls_n; /* outside of the entity: no scenario can be told again */
     uint64_t *sum = state;
     if (method == ADD_LATER)
         return add_later(ctx, payload);

@@ -75,11 +75,11 @@ def check_faulty(work):
     done = expect_found(r"faulty/a add_hasty \d -> OK .*what was not saved is lost.*"
                         r"FAILED: faulty/a: troupe_check says: the sum is \d+, not from",
                         simulate_calls, "1 faulty/a add_hasty {1..9}")
-    # The command that is printed tells the same story.
+    # The command that is printed tells the same scenario.
     command = re.search(r"repeat it: (.*)", done[1]).group(1)
     again = subprocess.run(["sh", "-c", command], stdout=subprocess.PIPE, text=True, timeout=300)
-    story = re.search(r"FAILED: faulty/a.*?\n", done[1]).group(0)
-    expect(1, re.escape(story), (again.returncode, again.stdout))
+    scenario = re.search(r"FAILED: faulty/a.*?\n", done[1]).group(0)
+    expect(1, re.escape(scenario), (again.returncode, again.stdout))
 
     expect_found(r"it is not what it was before all nodes were stopped", simulate_calls,
                  "5 faulty/{1..9} add 1\n1 faulty/{1..9} add_unsaid 1\n1 faulty/x wipe")

@@ -25,7 +25,7 @@ static uint64_t run(uint64_t seed)
                                     .store_failovers = true,
                                     .groups_on = groups,
                                     .groups_off = ~groups};
-    bool passed = story_tell(&w, &options);
+    bool passed = scenario_tell(&w, &options);
     world_close(&w);
     if (!passed)
         fail_msg("seed %llu: %s", (unsigned long long)seed, w.failure);

@@ -42,7 +42,7 @@ static bool passes(const struct planted *p, uint64_t seed, enum mutant mutant)
                                     .groups_on = p->groups,
                                     .groups_off = ~p->groups,
                                     .mutant = mutant};
-    bool passed = story_tell(&w, &options);
+    bool passed = scenario_tell(&w, &options);
     world_close(&w);
     return passed;
 }

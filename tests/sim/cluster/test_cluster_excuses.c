@@ -64,7 +64,7 @@ static bool is_detected(const struct detection *d, enum failover_kind kind, uint
                                     .mutant_after = kind,
                                     .groups_on = d->groups,
                                     .groups_off = ~d->groups};
-    bool detected = !story_tell(&w, &options) && strstr(w.failure, d->failure) != NULL;
+    bool detected = !scenario_tell(&w, &options) && strstr(w.failure, d->failure) != NULL;
     world_close(&w);
     assert_int_equal(w.stats.failovers, kind == FAILOVER_LOSSY);
     assert_int_equal(w.stats.synchronous_failovers, kind == FAILOVER_SYNCHRONOUS);

@@ -53,7 +53,7 @@ static bool passes(const struct planted *p, uint64_t seed, enum mutant mutant)
                                     .mutant = mutant};
     if (p->mutant == MUTANT_BACKFILL_STORED_ONLY) /* so that the last deploy is the first */
         options.seconds = 3;
-    bool passed = story_tell(&w, &options);
+    bool passed = scenario_tell(&w, &options);
     world_close(&w);
     return passed;
 }

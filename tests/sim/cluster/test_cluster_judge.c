@@ -1,4 +1,4 @@
-/* What the judge of stories admits as lost, and what not: two nodes, and requests of theirs that
+/* What the judge of scenarios admits as lost, and what not: two nodes, and requests of theirs that
  * are made here, one by one. */
 #include <setjmp.h>
 #include <stdarg.h>

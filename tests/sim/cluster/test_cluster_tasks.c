@@ -28,7 +28,7 @@ static uint64_t run(uint64_t seed, uint32_t seconds, bool faults)
                                     .store_failovers = true,
                                     .groups_on = GROUP_BIT(GROUP_TASKS) | workers,
                                     .groups_off = UNRELATED | (seed % 2 == 0 ? workers : 0)};
-    bool passed = story_tell(&w, &options);
+    bool passed = scenario_tell(&w, &options);
     world_close(&w);
     if (!passed)
         fail_msg("seed %llu: %s", (unsigned long long)seed, w.failure);
@@ -78,7 +78,7 @@ static void replay(uint64_t seed, uint32_t nodes)
                                     .store_failovers = true,
                                     .groups_on = GROUP_BIT(GROUP_TASKS),
                                     .groups_off = UNRELATED};
-    bool passed = story_tell(&w, &options);
+    bool passed = scenario_tell(&w, &options);
     world_close(&w);
     if (!passed)
         fail_msg("%s", w.failure);

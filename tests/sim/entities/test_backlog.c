@@ -2,11 +2,11 @@
 #include "tests/sim/entities/mill.h"
 
 static struct troupe_kind own_mill; /* a copy, whose callbacks a test can replace */
-#define STORIES_KINDS &own_mill
+#define SCENARIOS_KINDS &own_mill
 
 #include "node/plans/entity/planning.h"
 #include "node/runtime/runtime_impl.h"
-#include "tests/sim/fixtures/stories.h"
+#include "tests/sim/fixtures/scenarios.h"
 
 enum { MINUTE_MS = 60000, HOUR_MS = 60 * MINUTE_MS, LONG_NAME_BYTES = 200 };
 enum { PLAN_BYTES = PLAN_BACKLOG_BYTES + 6 }; /* with an anonymous caller: see proto/behalf.h */
@@ -33,7 +33,7 @@ static int open_mills(void **state)
     limits = (struct backlog_config){0};
     memory_max = 0;
     own_mill = mill_kind;
-    open_story(state);
+    open_scenario(state);
     t.tune = tune;
     t.on_store = count_bytes;
     return 0;
@@ -604,7 +604,7 @@ static void calls_beyond_the_limit_of_forwards_wait(void **state)
         expect_all_ok(peers[i]);
 }
 
-#define TEST(name) cmocka_unit_test_setup_teardown(name, open_mills, close_story)
+#define TEST(name) cmocka_unit_test_setup_teardown(name, open_mills, close_scenario)
 
 int main(void)
 {

@@ -3,12 +3,12 @@
 
 static struct troupe_kind
     own_mill; /* a copy, whose `info` a test can remove to get parked messages */
-#define STORIES_KINDS &own_mill
+#define SCENARIOS_KINDS &own_mill
 
 #include "inventory.pb-c.h"
 #include "node/ops/saved_plans.h"
 #include "node/runtime/runtime_impl.h"
-#include "tests/sim/fixtures/stories.h"
+#include "tests/sim/fixtures/scenarios.h"
 
 enum { HOUR_MS = 3600000 };
 
@@ -27,7 +27,7 @@ static int open_mills(void **state)
     limits = (struct backlog_config){0};
     memory_max = 0;
     own_mill = mill_kind;
-    open_story(state);
+    open_scenario(state);
     t.tune = tune;
     return 0;
 }
@@ -232,7 +232,7 @@ static void entries_are_read_from_a_row_that_is_not_applied(void **state)
     arena_close(&kept);
 }
 
-#define TEST(name) cmocka_unit_test_setup_teardown(name, open_mills, close_story)
+#define TEST(name) cmocka_unit_test_setup_teardown(name, open_mills, close_scenario)
 
 int main(void)
 {

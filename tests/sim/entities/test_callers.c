@@ -6,8 +6,8 @@
 #include "troupe/entity.h"
 
 extern const struct troupe_kind relay_kind;
-#define STORIES_KINDS &relay_kind
-#include "tests/sim/fixtures/stories.h"
+#define SCENARIOS_KINDS &relay_kind
+#include "tests/sim/fixtures/scenarios.h"
 
 enum { RELAYS = 24, NODES = 3, DEPTH = 4, NOBODY = 0 };
 
@@ -138,7 +138,7 @@ const struct troupe_kind relay_kind = {.name = "relay",
                                        .save = save,
                                        .stop = stop};
 
-/* ---- stories ---- */
+/* ---- scenarios ---- */
 
 /* Each call claims to be on behalf of ann, which a client cannot say. */
 static void call_all(uint32_t n, const struct troupe_caller *as, struct word word, uint32_t relays)
@@ -193,7 +193,7 @@ static void do_harm(void)
         testcluster_crash(&t, n);
 }
 
-static void tell_story(void)
+static void tell_scenario(void)
 {
     start_calm(NODES);
     for (uint32_t n = 0; n < NODES; n++)
@@ -224,7 +224,7 @@ static void callers_stay_right_whatever_befalls_the_nodes(void **state)
     memset(seen, 0, sizeof seen);
     for (uint64_t seed = 1; seed <= 4; seed++) {
         dice = dice_new(seed);
-        tell_story();
+        tell_scenario();
         begin_anew();
     }
     for (size_t way = 0; way < WAYS; way++)
@@ -237,9 +237,9 @@ int main(void)
     snprintf(long_claims, sizeof long_claims, "{\"a\":\"%0*d\"}", RPC_CLAIMS_BYTES_MAX - 8, 0);
     dice = dice_new(1);
     const struct CMUnitTest tests[] = {
-        STORY(the_owner_sees_who_has_called_another_node),
-        STORY(who_has_proved_nothing_is_nobody),
-        STORY(callers_stay_right_whatever_befalls_the_nodes),
+        SCENARIO(the_owner_sees_who_has_called_another_node),
+        SCENARIO(who_has_proved_nothing_is_nobody),
+        SCENARIO(callers_stay_right_whatever_befalls_the_nodes),
     };
     return cmocka_run_group_tests_name("callers", tests, NULL, NULL);
 }

@@ -449,19 +449,19 @@ static void each_callback_is_written_down(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        STORY(calls_are_refused_for_longer_each_time),
-        STORY(a_release_takes_effect_within_a_second),
-        STORY(operators_see_and_lift_it),
-        STORY_OPENED(another_version_lifts_it),
-        STORY(crashes_are_listed_as_failures),
-        STORY(a_kind_that_crashes_in_numbers_is_held_back),
-        STORY(only_a_call_that_runs_tells_of_the_kind),
-        STORY(a_kind_opens_though_no_call_comes),
-        STORY(a_kind_is_held_back_for_as_long_as_it_crashes),
-        STORY(an_operator_releases_a_kind),
-        STORY_OPENED(a_kind_may_end_the_node),
-        STORY_OPENED(a_kind_may_never_be_held_back),
-        STORY_OPENED(each_callback_is_written_down),
+        SCENARIO(calls_are_refused_for_longer_each_time),
+        SCENARIO(a_release_takes_effect_within_a_second),
+        SCENARIO(operators_see_and_lift_it),
+        SCENARIO_OPENED(another_version_lifts_it),
+        SCENARIO(crashes_are_listed_as_failures),
+        SCENARIO(a_kind_that_crashes_in_numbers_is_held_back),
+        SCENARIO(only_a_call_that_runs_tells_of_the_kind),
+        SCENARIO(a_kind_opens_though_no_call_comes),
+        SCENARIO(a_kind_is_held_back_for_as_long_as_it_crashes),
+        SCENARIO(an_operator_releases_a_kind),
+        SCENARIO_OPENED(a_kind_may_end_the_node),
+        SCENARIO_OPENED(a_kind_may_never_be_held_back),
+        SCENARIO_OPENED(each_callback_is_written_down),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

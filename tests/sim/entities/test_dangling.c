@@ -50,17 +50,17 @@ static void each_mistake_is_named(void **state)
         assert_status(tell("1", "keep", DANGLING_COPIES, 3), TROUPE_OK);
         assert_crashed(tell("1", "keep", way, 0), DANGLING_SAYS[way]);
         assert_status(tell("1", "keep", DANGLING_COPIES, 1), TROUPE_OK);
-        close_story(state);
+        close_scenario(state);
     }
 }
 
 static void scans_see_the_usual_mistakes(void **state)
 {
     for (enum dangling_way way = DANGLING_TEXT; way < DANGLING_SEEN_BY_SCANS_N; way++) {
-        open_story(state);
+        open_scenario(state);
         use_budget_up("1");
         assert_crashed(tell("1", "keep", way, 0), DANGLING_SAYS[way]);
-        close_story(state);
+        close_scenario(state);
     }
 }
 
@@ -121,12 +121,12 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(each_mistake_is_named),
         cmocka_unit_test(scans_see_the_usual_mistakes),
-        STORY(what_scans_miss_is_neither_shown_nor_saved),
-        STORY(what_scans_miss_is_not_freed),
-        STORY(a_crash_is_followed_by_a_whole_search),
-        STORY(the_budget_comes_back),
-        STORY(each_method_has_its_budget),
-        STORY(info_and_start_are_looked_at),
+        SCENARIO(what_scans_miss_is_neither_shown_nor_saved),
+        SCENARIO(what_scans_miss_is_not_freed),
+        SCENARIO(a_crash_is_followed_by_a_whole_search),
+        SCENARIO(the_budget_comes_back),
+        SCENARIO(each_method_has_its_budget),
+        SCENARIO(info_and_start_are_looked_at),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,5 +1,5 @@
-/* Answers that come later: who gets them, and when. One node; test_deferred_moves.c has the stories
- * of several, test_deferred_faults.c what goes wrong. */
+/* Answers that come later: who gets them, and when. One node; test_deferred_moves.c has the
+ * scenarios of several, test_deferred_faults.c what goes wrong. */
 #include "peer.pb-c.h"
 #include "tests/sim/fixtures/clerks.h"
 

@@ -325,8 +325,8 @@ int main(void)
         CLERKS(a_durable_call_stays_durable),
         CLERKS(an_entity_owes_so_many_answers),
         CLERKS(a_full_entity_answers_and_puts_off_at_once),
-        STORY_OPENED(a_full_node_refuses_at_once),
-        STORY_OPENED(an_entity_that_is_waited_for_is_not_evicted),
+        SCENARIO_OPENED(a_full_node_refuses_at_once),
+        SCENARIO_OPENED(an_entity_that_is_waited_for_is_not_evicted),
         CLERKS(a_caller_keeps_the_entity_up),
         CLERKS(entities_that_gave_up_leave_room),
     };

@@ -1,7 +1,7 @@
 /* Answers that come later, in clusters: the entity moves while its callers wait, or is on another
  * node than the entity that has called it. */
 #include "tests/sim/fixtures/clerk.h"
-#include "tests/sim/fixtures/stories.h"
+#include "tests/sim/fixtures/scenarios.h"
 
 enum { CLERKS = 200, PATIENCE_MS = 120000 };
 
@@ -10,13 +10,13 @@ static struct testcluster_peer *callers[CLERKS];
 static int open_clerks(void **state)
 {
     static const struct troupe_kind *const kinds[] = {&clerk_kind};
-    open_story(state);
+    open_scenario(state);
     t.kinds = kinds;
     t.kinds_n = 1;
     return 0;
 }
 
-#define CLERK_STORY(name) cmocka_unit_test_setup_teardown(name, open_clerks, close_story)
+#define CLERK_SCENARIO(name) cmocka_unit_test_setup_teardown(name, open_clerks, close_scenario)
 
 /* sequence 0: it bears no request id. */
 static struct testcluster_peer *begin(uint32_t n, uint32_t clerk, const char *method,
@@ -359,19 +359,19 @@ static void an_answer_after_a_move_is_remembered_for_retries(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        CLERK_STORY(callers_follow_their_entities),
-        CLERK_STORY(they_follow_more_than_once),
-        CLERK_STORY(an_answer_does_not_miss_its_caller),
-        CLERK_STORY(an_answer_waits_for_its_caller),
-        CLERK_STORY(an_answer_waits_for_all_its_callers),
-        CLERK_STORY(a_durable_call_stays_durable),
-        CLERK_STORY(a_swollen_state_holds_up_no_move),
-        CLERK_STORY(a_retry_finds_the_new_owner),
-        CLERK_STORY(entities_of_two_nodes_wait_for_each_other),
-        CLERK_STORY(calls_of_entities_outlive_a_rolling_restart),
-        CLERK_STORY(they_leave_the_way_free),
-        CLERK_STORY(an_owner_that_dies_leaves_them_in_doubt),
-        CLERK_STORY(an_answer_after_a_move_is_remembered_for_retries),
+        CLERK_SCENARIO(callers_follow_their_entities),
+        CLERK_SCENARIO(they_follow_more_than_once),
+        CLERK_SCENARIO(an_answer_does_not_miss_its_caller),
+        CLERK_SCENARIO(an_answer_waits_for_its_caller),
+        CLERK_SCENARIO(an_answer_waits_for_all_its_callers),
+        CLERK_SCENARIO(a_durable_call_stays_durable),
+        CLERK_SCENARIO(a_swollen_state_holds_up_no_move),
+        CLERK_SCENARIO(a_retry_finds_the_new_owner),
+        CLERK_SCENARIO(entities_of_two_nodes_wait_for_each_other),
+        CLERK_SCENARIO(calls_of_entities_outlive_a_rolling_restart),
+        CLERK_SCENARIO(they_leave_the_way_free),
+        CLERK_SCENARIO(an_owner_that_dies_leaves_them_in_doubt),
+        CLERK_SCENARIO(an_answer_after_a_move_is_remembered_for_retries),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

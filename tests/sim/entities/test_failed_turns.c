@@ -4,8 +4,8 @@
 #include "node/runtime/runtime_impl.h"
 
 static const struct troupe_kind bell_kind;
-#define STORIES_KINDS &bell_kind
-#include "tests/sim/fixtures/stories.h"
+#define SCENARIOS_KINDS &bell_kind
+#include "tests/sim/fixtures/scenarios.h"
 
 #define MINUTE_MS UINT64_C(60000)
 #define HOUR_MS   (60 * MINUTE_MS)
@@ -214,10 +214,10 @@ static void a_schedule_that_an_earlier_release_parked_resumes(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        STORY(the_turn_after_a_crashing_one_runs),
-        STORY(a_reminder_that_asks_for_each_turn_loses_none),
-        STORY(a_schedule_resumes_when_its_zone_returns),
-        STORY(a_schedule_that_an_earlier_release_parked_resumes),
+        SCENARIO(the_turn_after_a_crashing_one_runs),
+        SCENARIO(a_reminder_that_asks_for_each_turn_loses_none),
+        SCENARIO(a_schedule_resumes_when_its_zone_returns),
+        SCENARIO(a_schedule_that_an_earlier_release_parked_resumes),
     };
     int failed = cmocka_run_group_tests(tests, NULL, NULL);
     zones_close(&zones);

@@ -28,7 +28,7 @@ enum {
     OPS_MAX = 4000,
     OUT_MAX = 20,
     SEEDS = 25,
-    STORY_MS = 90000,
+    SCENARIO_MS = 90000,
     ATTEMPTS_MAX = 200,
     HASTY_VENUE = 0, /* where bookings lapse, as nobody pays */
     HOLD_S = 10,
@@ -61,7 +61,7 @@ struct attempt {
     void *data;
 };
 
-struct story {
+struct scenario {
     struct testcluster t;
     struct single single;
     uint64_t outage_until_ns;
@@ -71,14 +71,14 @@ struct story {
     uint32_t done[2], crashes;
 };
 
-static uint64_t now_ms(const struct story *s)
+static uint64_t now_ms(const struct scenario *s)
 {
     return s->t.now.mono_ns / TESTCLUSTER_MS;
 }
 
 /* ---- requests ---- */
 
-static struct attempt *attempt_new(struct story *s, const struct troupe_kind *kind, uint32_t id,
+static struct attempt *attempt_new(struct scenario *s, const struct troupe_kind *kind, uint32_t id,
                                    const char *method, const ProtobufCMessage *request)
 {
     struct attempt *a = calloc(1, sizeof *a);
@@ -102,7 +102,7 @@ static struct attempt *attempt_new(struct story *s, const struct troupe_kind *ki
     return a;
 }
 
-static void attempt_send(struct story *s, struct attempt *a)
+static void attempt_send(struct scenario *s, struct attempt *a)
 {
     assert_int_equal(runtime_request_init(&a->request, &a->arena, &a->rpc), 0);
     single_step(&s->t, &a->request);
@@ -116,7 +116,7 @@ static void attempt_free(struct attempt *a)
     free(a);
 }
 
-static void op_send(struct story *s, struct op *op)
+static void op_send(struct scenario *s, struct op *op)
 {
     char slot[SLOT_TEXT_LEN + 1], user[16], reference[16];
     struct attempt *a;
@@ -145,7 +145,7 @@ static void op_send(struct story *s, struct op *op)
     attempt_send(s, a);
 }
 
-static void op_answered(struct story *s, struct op *op, const struct rpc_result *result)
+static void op_answered(struct scenario *s, struct op *op, const struct rpc_result *result)
 {
     switch (result->status) {
     case TROUPE_OK:
@@ -177,7 +177,7 @@ static void op_answered(struct story *s, struct op *op, const struct rpc_result 
 
 static void on_reply(void *data, struct runtime_request *request)
 {
-    struct story *s = data;
+    struct scenario *s = data;
     struct attempt *a = request->data;
     assert_int_equal(request->reply.results_n, 1);
     if (a->op != NULL) {
@@ -209,8 +209,9 @@ static void keep_answer(void *data, const struct rpc_result *result)
         memcpy(answer->payload, result->payload.data, result->payload.len);
 }
 
-static void *ask(struct story *s, const struct troupe_kind *kind, uint32_t id, const char *method,
-                 const ProtobufCMessage *request, const ProtobufCMessageDescriptor *response)
+static void *ask(struct scenario *s, const struct troupe_kind *kind, uint32_t id,
+                 const char *method, const ProtobufCMessage *request,
+                 const ProtobufCMessageDescriptor *response)
 {
     for (int attempt = 0; attempt < 100; attempt++) {
         struct answer answer = {0};
@@ -233,9 +234,9 @@ static void *ask(struct story *s, const struct troupe_kind *kind, uint32_t id, c
     return NULL;
 }
 
-/* ---- the story ---- */
+/* ---- the scenario ---- */
 
-static struct op *op_new(struct story *s, enum op_type type)
+static struct op *op_new(struct scenario *s, enum op_type type)
 {
     assert_true(s->ops_n < OPS_MAX);
     struct op *op = &s->ops[s->ops_n];
@@ -244,7 +245,7 @@ static struct op *op_new(struct story *s, enum op_type type)
     return op;
 }
 
-static void somebody_books(struct story *s)
+static void somebody_books(struct scenario *s)
 {
     struct op *op = op_new(s, OP_BOOK);
     op->venue = (uint32_t)dice_below(&s->single.dice, VENUES);
@@ -254,7 +255,7 @@ static void somebody_books(struct story *s)
 }
 
 /* Only what is known to be booked is cancelled, and only once. */
-static void somebody_cancels(struct story *s)
+static void somebody_cancels(struct scenario *s)
 {
     uint32_t at = (uint32_t)dice_below(&s->single.dice, s->ops_n);
     const struct op *booking = &s->ops[at];
@@ -271,7 +272,7 @@ static void somebody_cancels(struct story *s)
     op_send(s, op);
 }
 
-static void crash(struct story *s)
+static void crash(struct scenario *s)
 {
     testcluster_crash(&s->t, NODE);
     s->crashes++;
@@ -288,7 +289,7 @@ static void crash(struct story *s)
     testcluster_start(&s->t, NODE);
 }
 
-static void something_happens(struct story *s)
+static void something_happens(struct scenario *s)
 {
     struct dice *dice = &s->single.dice;
     switch (dice_below(dice, 6)) {
@@ -307,17 +308,17 @@ static void something_happens(struct story *s)
     }
 }
 
-static void retry_due(struct story *s)
+static void retry_due(struct scenario *s)
 {
     for (uint32_t i = 0; i < s->ops_n; i++)
         if (s->ops[i].state == OP_RETRY && s->ops[i].retry_ms <= now_ms(s) && s->out < OUT_MAX)
             op_send(s, &s->ops[i]);
 }
 
-static void tell(struct story *s)
+static void tell(struct scenario *s)
 {
     struct dice *dice = &s->single.dice;
-    uint64_t until = now_ms(s) + STORY_MS, next_event = now_ms(s) + 2000;
+    uint64_t until = now_ms(s) + SCENARIO_MS, next_event = now_ms(s) + 2000;
     while (now_ms(s) < until) {
         s->t.store_down &= s->t.now.mono_ns < s->outage_until_ns;
         testcluster_run(&s->t, 1 + dice_below(dice, 100));
@@ -334,7 +335,7 @@ static void tell(struct story *s)
 }
 
 /* No more faults; longer than the longest pause before a user is told again. */
-static void calm_down(struct story *s)
+static void calm_down(struct scenario *s)
 {
     s->single.lost_percent = 0;
     s->t.store_down = false;
@@ -350,7 +351,7 @@ static void calm_down(struct story *s)
 
 /* What a slot should be by the clients' answers: the numbers of bookings acknowledged less those of
  * cancellations, and whether an outcome is not known. */
-static void judge_slot(const struct story *s, uint32_t venue, uint32_t slot, int64_t found)
+static void judge_slot(const struct scenario *s, uint32_t venue, uint32_t slot, int64_t found)
 {
     int stands = 0;
     bool unknown = false;
@@ -378,7 +379,7 @@ struct seen {
     uint32_t user, venue, slot;
 };
 
-static size_t look_at_venues(struct story *s, struct seen *seen)
+static size_t look_at_venues(struct scenario *s, struct seen *seen)
 {
     size_t n = 0;
     for (uint32_t v = 0; v < VENUES; v++) {
@@ -403,7 +404,7 @@ static size_t look_at_venues(struct story *s, struct seen *seen)
     return n;
 }
 
-static void look_at_users(struct story *s, const struct seen *seen, size_t n)
+static void look_at_users(struct scenario *s, const struct seen *seen, size_t n)
 {
     size_t listed = 0;
     for (uint32_t u = 0; u < USERS; u++) {
@@ -424,7 +425,7 @@ static void look_at_users(struct story *s, const struct seen *seen, size_t n)
     assert_int_equal(listed, n);
 }
 
-static uint64_t run_story(uint64_t seed, struct story *s)
+static uint64_t run_scenario(uint64_t seed, struct scenario *s)
 {
     static const struct troupe_kind *const kinds[] = {&user_kind, &venue_kind};
     struct seen seen[VENUES * SLOTS];
@@ -459,13 +460,13 @@ static uint64_t run_story(uint64_t seed, struct story *s)
 
 static void venues_and_users_agree_in_the_end(void **state)
 {
-    static struct story s;
+    static struct scenario s;
     const char *only = getenv("TROUPE_TEST_SEED");
     uint64_t from = only == NULL ? 1 : strtoull(only, NULL, 0), to = only == NULL ? SEEDS : from;
     uint64_t booked = 0, cancelled = 0, crashes = 0;
     for (uint64_t seed = from; seed <= to; seed++) {
         printf("seed %llu\n", (unsigned long long)seed);
-        run_story(seed, &s);
+        run_scenario(seed, &s);
         booked += s.done[OP_BOOK];
         cancelled += s.done[OP_CANCEL];
         crashes += s.crashes;
@@ -475,19 +476,19 @@ static void venues_and_users_agree_in_the_end(void **state)
     assert_true(only != NULL || (booked > 1000 && cancelled > 500 && crashes > 100));
 }
 
-static void the_same_seed_is_the_same_story(void **state)
+static void the_same_seed_is_the_same_scenario(void **state)
 {
-    static struct story s;
-    uint64_t first = run_story(4711, &s);
-    assert_true(first == run_story(4711, &s));
-    assert_true(first != run_story(4712, &s));
+    static struct scenario s;
+    uint64_t first = run_scenario(4711, &s);
+    assert_true(first == run_scenario(4711, &s));
+    assert_true(first != run_scenario(4712, &s));
 }
 
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(venues_and_users_agree_in_the_end),
-        cmocka_unit_test(the_same_seed_is_the_same_story),
+        cmocka_unit_test(the_same_seed_is_the_same_scenario),
     };
     return cmocka_run_group_tests_name("gigbook_sim", tests, NULL, NULL);
 }

@@ -1,6 +1,6 @@
 /* Idempotency keys: how long they last, and what happens to a delayed attempt after a rejection. */
 #include "node/entities/dedup/dedup.h"
-#include "tests/sim/fixtures/stories.h"
+#include "tests/sim/fixtures/scenarios.h"
 
 enum { ORDER = 1, UNLOAD_MS = 90000, HOUR_MS = 3600000 };
 
@@ -175,12 +175,12 @@ static void a_rejected_key_can_be_used_again_at_once(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        STORY(a_busy_entity_keeps_keys_for_the_whole_window),
-        STORY(clock_steps_do_not_age_keys),
-        STORY(early_evictions_are_reported),
-        STORY(an_attempt_in_a_paused_node_gets_the_rejection),
-        STORY(an_attempt_on_a_cut_link_gets_the_rejection),
-        STORY(a_rejected_key_can_be_used_again_at_once),
+        SCENARIO(a_busy_entity_keeps_keys_for_the_whole_window),
+        SCENARIO(clock_steps_do_not_age_keys),
+        SCENARIO(early_evictions_are_reported),
+        SCENARIO(an_attempt_in_a_paused_node_gets_the_rejection),
+        SCENARIO(an_attempt_on_a_cut_link_gets_the_rejection),
+        SCENARIO(a_rejected_key_can_be_used_again_at_once),
     };
     return cmocka_run_group_tests_name("keys", tests, NULL, NULL);
 }

@@ -1,8 +1,8 @@
-/* Stories of nodes whose programs differ: in the versions of what they save, and in the kinds that
- * they have. */
+/* Scenarios of nodes whose programs differ: in the versions of what they save, and in the kinds
+ * that they have. */
 #include "node/runtime/runtime_impl.h"
 #include "tests/sim/fixtures/note.h"
-#include "tests/sim/fixtures/stories.h"
+#include "tests/sim/fixtures/scenarios.h"
 
 static const struct troupe_kind *const v0[] = {&note_kind_0, &bag_kind};
 static const struct troupe_kind *const v1[] = {&note_kind_1, &bag_kind};
@@ -541,21 +541,21 @@ static void names_of_any_length_are_answered(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        STORY(newer_state_is_left_alone),
-        STORY(a_rolling_upgrade_loses_nothing),
-        STORY(a_new_form_waits_for_the_old_nodes),
-        STORY(a_forgotten_kind_hides_nothing),
-        STORY(a_late_renewal_does_not_restore_a_forgotten_kind),
-        STORY(forgetting_with_an_unknown_outcome_fails_and_keeps_the_list),
-        STORY(a_kind_is_forgotten_after_the_call_has_timed_out),
-        STORY(a_forgotten_kind_leaves_the_cached_listing_at_once),
-        STORY(forgetting_with_an_outdated_list_fails_and_can_be_retried),
-        STORY(a_failed_claim_is_not_repeated_by_a_node_that_lacks_a_kind),
-        STORY(nodes_that_lack_different_kinds_go_on),
-        STORY(a_kind_may_fail_on_a_running_node),
-        STORY(a_new_kind_opens_when_all_have_it),
-        STORY(equal_nodes_start_at_once),
-        STORY(names_of_any_length_are_answered),
+        SCENARIO(newer_state_is_left_alone),
+        SCENARIO(a_rolling_upgrade_loses_nothing),
+        SCENARIO(a_new_form_waits_for_the_old_nodes),
+        SCENARIO(a_forgotten_kind_hides_nothing),
+        SCENARIO(a_late_renewal_does_not_restore_a_forgotten_kind),
+        SCENARIO(forgetting_with_an_unknown_outcome_fails_and_keeps_the_list),
+        SCENARIO(a_kind_is_forgotten_after_the_call_has_timed_out),
+        SCENARIO(a_forgotten_kind_leaves_the_cached_listing_at_once),
+        SCENARIO(forgetting_with_an_outdated_list_fails_and_can_be_retried),
+        SCENARIO(a_failed_claim_is_not_repeated_by_a_node_that_lacks_a_kind),
+        SCENARIO(nodes_that_lack_different_kinds_go_on),
+        SCENARIO(a_kind_may_fail_on_a_running_node),
+        SCENARIO(a_new_kind_opens_when_all_have_it),
+        SCENARIO(equal_nodes_start_at_once),
+        SCENARIO(names_of_any_length_are_answered),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,8 +1,8 @@
-/* Stories of words that come too late: replies that are ready after their partition has been lost,
- * batches that arrive after they have been given up, moves that only a deposed server of the store
- * knows of, claims of which nobody tells. */
+/* Scenarios of words that come too late: replies that are ready after their partition has been
+ * lost, batches that arrive after they have been given up, moves that only a deposed server of the
+ * store knows of, claims of which nobody tells. */
 #include "node/runtime/runtime_impl.h"
-#include "tests/sim/fixtures/stories.h"
+#include "tests/sim/fixtures/scenarios.h"
 
 enum { BAGS = 200 };
 
@@ -394,15 +394,15 @@ static void a_reply_vouches_for_nothing_given_away(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        STORY(a_load_from_before_an_eviction_starts_nothing),
-        STORY(a_reply_waits_for_no_lost_partition),
-        STORY(a_node_that_stops_in_doubt_tells_nothing),
-        STORY(a_failover_during_a_stop_voids_its_answers),
-        STORY(a_batch_that_was_given_up_is_not_taken),
-        STORY(a_batch_that_comes_after_its_end_is_not_taken),
-        STORY(an_unsure_claim_does_not_make_a_batch_right),
-        STORY(what_a_deposed_server_has_moved_is_not_believed),
-        STORY(a_reply_vouches_for_nothing_given_away),
+        SCENARIO(a_load_from_before_an_eviction_starts_nothing),
+        SCENARIO(a_reply_waits_for_no_lost_partition),
+        SCENARIO(a_node_that_stops_in_doubt_tells_nothing),
+        SCENARIO(a_failover_during_a_stop_voids_its_answers),
+        SCENARIO(a_batch_that_was_given_up_is_not_taken),
+        SCENARIO(a_batch_that_comes_after_its_end_is_not_taken),
+        SCENARIO(an_unsure_claim_does_not_make_a_batch_right),
+        SCENARIO(what_a_deposed_server_has_moved_is_not_believed),
+        SCENARIO(a_reply_vouches_for_nothing_given_away),
     };
     return cmocka_run_group_tests_name("late", tests, NULL, NULL);
 }

@@ -240,12 +240,12 @@ static void a_saved_state_that_cannot_be_read_is_data_loss(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        STORY_OPENED(a_state_that_would_be_too_large_stays_as_it_was),
-        STORY_OPENED(a_call_is_undone_whole),
-        STORY_OPENED(the_effects_of_the_restart_stay),
-        STORY_OPENED(what_cannot_be_saved_goes_back_to_what_was),
-        STORY_OPENED(large_states_are_warned_of),
-        STORY_OPENED(a_saved_state_that_cannot_be_read_is_data_loss),
+        SCENARIO_OPENED(a_state_that_would_be_too_large_stays_as_it_was),
+        SCENARIO_OPENED(a_call_is_undone_whole),
+        SCENARIO_OPENED(the_effects_of_the_restart_stay),
+        SCENARIO_OPENED(what_cannot_be_saved_goes_back_to_what_was),
+        SCENARIO_OPENED(large_states_are_warned_of),
+        SCENARIO_OPENED(a_saved_state_that_cannot_be_read_is_data_loss),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -132,11 +132,11 @@ static void a_locked_row_of_unknown_outcome_keeps_its_place(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        STORY(others_wait_for_a_moment_at_most),
-        STORY(neighbours_in_its_batch_wait_for_a_moment),
-        STORY(its_caller_is_told_why),
-        STORY(many_locked_rows_are_like_one),
-        STORY(a_locked_row_of_unknown_outcome_keeps_its_place),
+        SCENARIO(others_wait_for_a_moment_at_most),
+        SCENARIO(neighbours_in_its_batch_wait_for_a_moment),
+        SCENARIO(its_caller_is_told_why),
+        SCENARIO(many_locked_rows_are_like_one),
+        SCENARIO(a_locked_row_of_unknown_outcome_keeps_its_place),
     };
     return cmocka_run_group_tests_name("locked rows", tests, NULL, NULL);
 }

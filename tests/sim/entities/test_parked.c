@@ -233,7 +233,7 @@ static void an_unverified_send_keeps_its_number_until_overtaken(void **state)
     plans_free(p);
 }
 
-#define TEST(name) cmocka_unit_test_setup_teardown(name, open_without_info, close_story)
+#define TEST(name) cmocka_unit_test_setup_teardown(name, open_without_info, close_scenario)
 
 int main(void)
 {

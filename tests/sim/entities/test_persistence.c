@@ -166,15 +166,15 @@ static void the_coldest_go_when_there_are_too_many(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        STORY(durable_replies_wait_for_the_commit),
-        STORY(a_caller_can_ask_for_durable),
-        STORY(durable_calls_share_commits),
-        STORY(changes_are_persisted_within_the_interval),
-        STORY(a_restart_warms_what_was_in_use),
-        STORY(a_clean_stop_loses_nothing),
-        STORY(idle_entities_stop_persisted_and_come_back),
-        STORY(stop_and_delete_persist_first),
-        STORY_OPENED(the_coldest_go_when_there_are_too_many),
+        SCENARIO(durable_replies_wait_for_the_commit),
+        SCENARIO(a_caller_can_ask_for_durable),
+        SCENARIO(durable_calls_share_commits),
+        SCENARIO(changes_are_persisted_within_the_interval),
+        SCENARIO(a_restart_warms_what_was_in_use),
+        SCENARIO(a_clean_stop_loses_nothing),
+        SCENARIO(idle_entities_stop_persisted_and_come_back),
+        SCENARIO(stop_and_delete_persist_first),
+        SCENARIO_OPENED(the_coldest_go_when_there_are_too_many),
     };
     return cmocka_run_group_tests_name("persistence", tests, NULL, NULL);
 }

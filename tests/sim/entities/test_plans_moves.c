@@ -1,18 +1,18 @@
 /* Reminders and durable sends among a few nodes: entities move, nodes die, the store fails over. */
-#define STORIES_KINDS &diary_kind
+#define SCENARIOS_KINDS &diary_kind
 #include "tests/sim/fixtures/diary.h"
+#include "tests/sim/fixtures/scenarios.h"
 #include "tests/sim/fixtures/stored.h"
-#include "tests/sim/fixtures/stories.h"
 
 enum { MINUTE_MS = 60000, DIARIES = 40 };
 
 static int open_diaries(void **state)
 {
     diary_script = (struct diary_script){0};
-    return open_story(state);
+    return open_scenario(state);
 }
 
-#define DIARY_STORY(name) cmocka_unit_test_setup_teardown(name, open_diaries, close_story)
+#define DIARY_SCENARIO(name) cmocka_unit_test_setup_teardown(name, open_diaries, close_scenario)
 
 static const char *name_of(uint32_t i)
 {
@@ -161,7 +161,7 @@ static void a_node_that_dies_loses_and_repeats_nothing(void **state)
         expect_round(1, 1, 3);
         for (uint32_t i = 0; i < DIARIES; i++)
             expect(2, DIARIES + i, DIARY_REMINDED, due_ms, 0, 1);
-        close_story(state);
+        close_scenario(state);
         open_diaries(state);
     }
 }
@@ -264,15 +264,15 @@ static void sends_wait_while_one_plugin_lacks_the_method(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        DIARY_STORY(sends_find_their_way),
-        DIARY_STORY(very_many_elsewhere_have_one_receiver),
-        DIARY_STORY(moves_lose_and_repeat_nothing),
-        DIARY_STORY(a_lost_cancellation_does_not_move_with_its_entity),
-        DIARY_STORY(a_node_that_dies_loses_and_repeats_nothing),
-        DIARY_STORY(rolling_restarts_stop_no_reminder),
-        DIARY_STORY(an_outage_of_the_store_only_delays),
-        DIARY_STORY(a_failover_repeats_nothing),
-        DIARY_STORY(sends_wait_while_one_plugin_lacks_the_method),
+        DIARY_SCENARIO(sends_find_their_way),
+        DIARY_SCENARIO(very_many_elsewhere_have_one_receiver),
+        DIARY_SCENARIO(moves_lose_and_repeat_nothing),
+        DIARY_SCENARIO(a_lost_cancellation_does_not_move_with_its_entity),
+        DIARY_SCENARIO(a_node_that_dies_loses_and_repeats_nothing),
+        DIARY_SCENARIO(rolling_restarts_stop_no_reminder),
+        DIARY_SCENARIO(an_outage_of_the_store_only_delays),
+        DIARY_SCENARIO(a_failover_repeats_nothing),
+        DIARY_SCENARIO(sends_wait_while_one_plugin_lacks_the_method),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

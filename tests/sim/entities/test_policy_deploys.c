@@ -1,9 +1,9 @@
 /* Idempotency keys, and calls that need a policy, during and after the deploy that adds one. */
 #include "tests/sim/access/folder.h"
-#define STORIES_KINDS &folder_kind
+#define SCENARIOS_KINDS &folder_kind
 #include "proto/transaction.h"
 #include "sdk/testkit/cluster/impl.h"
-#include "tests/sim/fixtures/stories.h"
+#include "tests/sim/fixtures/scenarios.h"
 
 #define DENIED TROUPE_PERMISSION_DENIED
 
@@ -148,10 +148,10 @@ static void a_call_that_needs_a_policy_reaches_no_owner_without_one(void **state
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        STORY(no_other_caller_reads_or_drops_a_stored_reply),
-        STORY(no_retry_runs_twice_across_the_deploy),
-        STORY(no_retry_runs_twice_after_the_policy_is_forgotten),
-        STORY(a_call_that_needs_a_policy_reaches_no_owner_without_one),
+        SCENARIO(no_other_caller_reads_or_drops_a_stored_reply),
+        SCENARIO(no_retry_runs_twice_across_the_deploy),
+        SCENARIO(no_retry_runs_twice_after_the_policy_is_forgotten),
+        SCENARIO(a_call_that_needs_a_policy_reaches_no_owner_without_one),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

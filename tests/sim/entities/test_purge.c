@@ -348,20 +348,20 @@ static void after_30_days_the_name_is_free(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        DIARY_STORY(all_of_it_goes),
-        DIARY_STORY(a_tombstone_after_a_purge_still_wakes),
-        DIARY_STORY(what_may_be_lost_is_purged_too),
-        DIARY_STORY(what_is_deleted_can_be_purged),
-        DIARY_STORY(what_is_under_way_comes_first_or_finds_it_new),
-        DIARY_STORY(nothing_is_purged_while_a_change_may_come),
-        DIARY_STORY(a_late_purge_removes_nothing_that_was_acknowledged),
-        DIARY_STORY(a_node_stops_with_a_purge_in_doubt),
-        DIARY_STORY(an_outage_leaves_it_as_it_is),
-        DIARY_STORY(a_node_stops_with_a_purge_under_way),
-        DIARY_STORY(nothing_brings_it_back),
-        DIARY_STORY(a_message_does_not_bring_it_back),
-        DIARY_STORY(an_old_retry_does_not_bring_it_back),
-        DIARY_STORY(after_30_days_the_name_is_free),
+        DIARY_SCENARIO(all_of_it_goes),
+        DIARY_SCENARIO(a_tombstone_after_a_purge_still_wakes),
+        DIARY_SCENARIO(what_may_be_lost_is_purged_too),
+        DIARY_SCENARIO(what_is_deleted_can_be_purged),
+        DIARY_SCENARIO(what_is_under_way_comes_first_or_finds_it_new),
+        DIARY_SCENARIO(nothing_is_purged_while_a_change_may_come),
+        DIARY_SCENARIO(a_late_purge_removes_nothing_that_was_acknowledged),
+        DIARY_SCENARIO(a_node_stops_with_a_purge_in_doubt),
+        DIARY_SCENARIO(an_outage_leaves_it_as_it_is),
+        DIARY_SCENARIO(a_node_stops_with_a_purge_under_way),
+        DIARY_SCENARIO(nothing_brings_it_back),
+        DIARY_SCENARIO(a_message_does_not_bring_it_back),
+        DIARY_SCENARIO(an_old_retry_does_not_bring_it_back),
+        DIARY_SCENARIO(after_30_days_the_name_is_free),
     };
     return cmocka_run_group_tests_name("purge", tests, NULL, NULL);
 }

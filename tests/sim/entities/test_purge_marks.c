@@ -2,8 +2,8 @@
 #include "troupe/entity.h"
 
 static const struct troupe_kind blob_kind;
-#define STORIES_KINDS &bag_kind, &blob_kind
-#include "tests/sim/fixtures/stories.h"
+#define SCENARIOS_KINDS &bag_kind, &blob_kind
+#include "tests/sim/fixtures/scenarios.h"
 
 /* ---- a kind whose state is as long as its last payload ---- */
 
@@ -54,7 +54,7 @@ static enum troupe_status call_blob(const char *method, size_t len)
     return testcluster_call(&t, 0, "blob", "0", method, troupe_bytes(bytes, len), 0, 5000).status;
 }
 
-/* ---- stories ---- */
+/* ---- scenarios ---- */
 
 static void with_small_states(struct testcluster *tc, uint32_t n, struct runtime_config *config)
 {
@@ -93,8 +93,8 @@ static void a_purged_entity_moves_without_a_row(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        STORY(a_purged_entity_is_as_one_that_never_was),
-        STORY(a_purged_entity_moves_without_a_row),
+        SCENARIO(a_purged_entity_is_as_one_that_never_was),
+        SCENARIO(a_purged_entity_moves_without_a_row),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -2,8 +2,8 @@
 #include "troupe/entity.h"
 
 static const struct troupe_kind pile_kind;
-#define STORIES_KINDS &pile_kind
-#include "tests/sim/fixtures/stories.h"
+#define SCENARIOS_KINDS &pile_kind
+#include "tests/sim/fixtures/scenarios.h"
 
 enum { ENTRIES_N = 2 * STORE_REAP_MAX + 1 };
 enum { FILL, CLEAR, DELETE };
@@ -111,11 +111,11 @@ static void a_waiting_purge_delays_neither_calls_nor_a_stop(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        STORY(nothing_is_asked_before_collections_are_used),
-        STORY(a_later_run_reaps_all_garbage_in_one_go),
-        STORY(a_purge_waits_for_entries_even_of_a_deleted_entity),
-        STORY(a_purge_says_that_entries_are_left),
-        STORY(a_waiting_purge_delays_neither_calls_nor_a_stop),
+        SCENARIO(nothing_is_asked_before_collections_are_used),
+        SCENARIO(a_later_run_reaps_all_garbage_in_one_go),
+        SCENARIO(a_purge_waits_for_entries_even_of_a_deleted_entity),
+        SCENARIO(a_purge_says_that_entries_are_left),
+        SCENARIO(a_waiting_purge_delays_neither_calls_nor_a_stop),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

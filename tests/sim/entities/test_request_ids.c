@@ -126,11 +126,11 @@ static void a_clock_that_is_ahead_is_refused(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        STORY(a_retry_gets_the_first_reply),
-        STORY(a_rejected_id_never_takes_effect),
-        STORY(a_retry_does_not_repeat_the_call_of_an_unchanged_entity),
-        STORY(a_retry_after_a_delete_is_not_executed_again),
-        STORY(a_clock_that_is_ahead_is_refused),
+        SCENARIO(a_retry_gets_the_first_reply),
+        SCENARIO(a_rejected_id_never_takes_effect),
+        SCENARIO(a_retry_does_not_repeat_the_call_of_an_unchanged_entity),
+        SCENARIO(a_retry_after_a_delete_is_not_executed_again),
+        SCENARIO(a_clock_that_is_ahead_is_refused),
     };
     return cmocka_run_group_tests_name("request_ids", tests, NULL, NULL);
 }

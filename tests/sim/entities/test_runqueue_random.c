@@ -17,7 +17,7 @@
 /* last: cmocka wants the ones above */
 #include <cmocka.h>
 
-enum { NODES = 3, ENTITIES = 24, BATCH = 8, BATCHES_MAX = 64, ROUNDS = 400, STORIES = 12 };
+enum { NODES = 3, ENTITIES = 24, BATCH = 8, BATCHES_MAX = 64, ROUNDS = 400, SCENARIOS = 12 };
 enum { ADD, TELL, CRASH, LEAVE, TICK, PUBLISH, SEND, GET, METHODS };
 
 struct batch {
@@ -129,7 +129,7 @@ static const struct troupe_kind slow = {.name = "slow",
                                         .save = save,
                                         .stop = stop};
 
-/* ---- the story ---- */
+/* ---- the scenario ---- */
 
 static void tune(struct testcluster *tc, uint32_t n, struct runtime_config *config)
 {
@@ -209,7 +209,7 @@ static bool serves(struct testcluster *tc, uint32_t n)
     return tc->nodes[n].phase == RUNTIME_SERVING;
 }
 
-static void tell_story(uint64_t seed)
+static void tell_scenario(uint64_t seed)
 {
     static const struct troupe_kind *const kinds[] = {&slow};
     dice = (struct dice){.state = seed};
@@ -261,10 +261,10 @@ static void nothing_is_lost_that_waits_for_its_turn(void **state)
 {
     (void)state;
     const char *one = getenv("TROUPE_TEST_SEED");
-    for (uint64_t seed = 1; seed <= STORIES && one == NULL; seed++)
-        tell_story(seed);
+    for (uint64_t seed = 1; seed <= SCENARIOS && one == NULL; seed++)
+        tell_scenario(seed);
     if (one != NULL)
-        tell_story(strtoull(one, NULL, 10));
+        tell_scenario(strtoull(one, NULL, 10));
 }
 
 int main(void)

@@ -297,21 +297,21 @@ static void a_store_that_was_replaced_ends_the_node(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        STORY(starts_on_first_use_and_answers_from_memory),
-        STORY(refuses_what_it_does_not_know),
-        STORY(a_batch_is_answered_when_all_of_it_is),
-        STORY(get_shows_the_state_of_what_exists),
-        STORY(the_node_tells_about_itself),
-        STORY(a_crash_goes_back_to_what_is_persisted),
-        STORY(a_crash_aborts_what_was_not_yet_sent_to_the_store),
-        STORY(crashing_too_often_is_quarantined),
-        STORY(casts_leave_with_the_commit),
-        STORY(an_aborted_change_sends_nothing),
-        STORY(calls_between_entities_are_answered),
-        STORY(timers_fire_once),
-        STORY(full_mailboxes_refuse),
-        STORY(strangers_have_nothing_executed),
-        STORY(a_store_that_was_replaced_ends_the_node),
+        SCENARIO(starts_on_first_use_and_answers_from_memory),
+        SCENARIO(refuses_what_it_does_not_know),
+        SCENARIO(a_batch_is_answered_when_all_of_it_is),
+        SCENARIO(get_shows_the_state_of_what_exists),
+        SCENARIO(the_node_tells_about_itself),
+        SCENARIO(a_crash_goes_back_to_what_is_persisted),
+        SCENARIO(a_crash_aborts_what_was_not_yet_sent_to_the_store),
+        SCENARIO(crashing_too_often_is_quarantined),
+        SCENARIO(casts_leave_with_the_commit),
+        SCENARIO(an_aborted_change_sends_nothing),
+        SCENARIO(calls_between_entities_are_answered),
+        SCENARIO(timers_fire_once),
+        SCENARIO(full_mailboxes_refuse),
+        SCENARIO(strangers_have_nothing_executed),
+        SCENARIO(a_store_that_was_replaced_ends_the_node),
     };
     return cmocka_run_group_tests_name("runtime", tests, NULL, NULL);
 }

@@ -5,7 +5,7 @@
  *   - what a reply showed of a durable change is there, too (output gates);
  *   - what was acknowledged from memory is there, unless a crash came within the persist interval;
  *   - nothing is there twice; nothing that a crashing handler wrote is there;
- *   - the same seed gives the same story.
+ *   - the same seed gives the same scenario.
  *
  * troupe-sim tells more of all this, also of one node. It does not know of rows that are locked,
  * nor that changes from memory are saved within the persist interval. */
@@ -27,9 +27,9 @@ enum {
     OUT_MAX = 60,
     ATTEMPTS_MAX = 60,
     SEEDS = 60,
-    STORY_MS = 120000,
+    SCENARIO_MS = 120000,
     PERSIST_S = 31,
-    STORY_S_MAX = 1024, /* with the quiet time at its end */
+    SCENARIO_S_MAX = 1024, /* with the quiet time at its end */
 };
 
 enum op_state { OP_OUT, OP_RETRY, OP_ACKED, OP_REFUSED };
@@ -55,7 +55,7 @@ struct attempt {
     uint64_t payload[2];
 };
 
-struct story {
+struct scenario {
     struct testcluster t;
     struct single single;
     uint64_t outage_until_ns;
@@ -67,28 +67,28 @@ struct story {
         uint64_t ms, unsaved_ms;
     } crashes[256];
     size_t crashes_n;
-    bool hindered[STORY_S_MAX]; /* in this second something kept rows from being saved */
+    bool hindered[SCENARIO_S_MAX]; /* in this second something kept rows from being saved */
     bool quiet;
     uint64_t acks, durable_acks, retries;
     uint64_t *found[BAGS]; /* at the end */
     size_t found_n[BAGS];
 };
 
-static uint64_t now_ms(const struct story *s)
+static uint64_t now_ms(const struct scenario *s)
 {
     return s->t.now.mono_ns / TESTCLUSTER_MS;
 }
 
 /* A change is saved within PERSIST_S in which the store can do it. */
-static uint64_t unsaved_since_ms(const struct story *s)
+static uint64_t unsaved_since_ms(const struct scenario *s)
 {
     uint64_t second = now_ms(s) / 1000;
     for (int left = PERSIST_S; second > 0 && left > 0; second--)
-        left -= !s->hindered[second % STORY_S_MAX];
+        left -= !s->hindered[second % SCENARIO_S_MAX];
     return second * 1000;
 }
 
-static void note_crash(struct story *s)
+static void note_crash(struct scenario *s)
 {
     if (s->crashes_n == sizeof s->crashes / sizeof s->crashes[0])
         return;
@@ -96,7 +96,7 @@ static void note_crash(struct story *s)
     s->crashes[s->crashes_n++].unsaved_ms = unsaved_since_ms(s);
 }
 
-static void send_op(struct story *s, struct op *op)
+static void send_op(struct scenario *s, struct op *op)
 {
     struct attempt *a = calloc(1, sizeof *a);
     assert_non_null(a);
@@ -129,14 +129,14 @@ static void send_op(struct story *s, struct op *op)
     testcluster_collect(&s->t, NODE);
 }
 
-static struct op *op_of(struct story *s, uint64_t token)
+static struct op *op_of(struct scenario *s, uint64_t token)
 {
     uint64_t n = token & ~BAG_PASSED;
     assert_true(n >= 1 && n <= s->ops_n); /* BAG_WRONG and other inventions fail here */
     return &s->ops[n - 1];
 }
 
-static void look_at_list(struct story *s, const struct op *list, struct troupe_bytes payload)
+static void look_at_list(struct scenario *s, const struct op *list, struct troupe_bytes payload)
 {
     for (size_t i = 0; i < payload.len / 8; i++) {
         uint64_t token;
@@ -153,7 +153,7 @@ static void look_at_list(struct story *s, const struct op *list, struct troupe_b
     s->found_n[list->bag] = payload.len / 8;
 }
 
-static void answered(struct story *s, struct op *op, const struct rpc_result *result)
+static void answered(struct scenario *s, struct op *op, const struct rpc_result *result)
 {
     switch ((enum troupe_status)result->status) {
     case TROUPE_OK:
@@ -197,7 +197,7 @@ static void answered(struct story *s, struct op *op, const struct rpc_result *re
 
 static void on_reply(void *data, struct runtime_request *request)
 {
-    struct story *s = data;
+    struct scenario *s = data;
     struct attempt *a = request->data;
     assert_int_equal(request->reply.results_n, 1);
     if (a->op != NULL) {
@@ -209,7 +209,7 @@ static void on_reply(void *data, struct runtime_request *request)
     free(a);
 }
 
-static struct op *new_op(struct story *s, enum bag_method method, uint32_t bag)
+static struct op *new_op(struct scenario *s, enum bag_method method, uint32_t bag)
 {
     assert_true(s->ops_n < OPS_MAX);
     struct op *op = &s->ops[s->ops_n++];
@@ -219,7 +219,7 @@ static struct op *new_op(struct story *s, enum bag_method method, uint32_t bag)
     return op;
 }
 
-static enum bag_method draw_method(struct story *s)
+static enum bag_method draw_method(struct scenario *s)
 {
     static const uint8_t share[] = {
         [BAG_ADD] = 30, [BAG_PUT] = 30, [BAG_LIST] = 20, [BAG_CRASH] = 1,
@@ -232,7 +232,7 @@ static enum bag_method draw_method(struct story *s)
     }
 }
 
-static void forget_node(struct story *s)
+static void forget_node(struct scenario *s)
 {
     for (struct list *l = s->attempts.next; l != &s->attempts; l = l->next) {
         struct attempt *a = LIST_ENTRY(l, struct attempt, link);
@@ -245,7 +245,7 @@ static void forget_node(struct story *s)
     s->out = 0;
 }
 
-static void something_happens(struct story *s)
+static void something_happens(struct scenario *s)
 {
     struct testcluster *t = &s->t;
     struct dice *dice = &s->single.dice;
@@ -293,7 +293,7 @@ static void something_happens(struct story *s)
     }
 }
 
-static void retry_due(struct story *s, bool all)
+static void retry_due(struct scenario *s, bool all)
 {
     for (size_t i = 0; i < s->ops_n; i++) {
         struct op *op = &s->ops[i];
@@ -302,17 +302,17 @@ static void retry_due(struct story *s, bool all)
     }
 }
 
-static void tell(struct story *s)
+static void tell(struct scenario *s)
 {
     struct testcluster *t = &s->t;
     struct dice *dice = &s->single.dice;
-    uint64_t until = now_ms(s) + STORY_MS;
+    uint64_t until = now_ms(s) + SCENARIO_MS;
     uint64_t next_event = now_ms(s) + 2000;
     while (now_ms(s) < until) {
         t->store_down &= t->now.mono_ns < s->outage_until_ns;
         testcluster_run(t, 1 + dice_below(dice, 60));
         if (t->locked != NULL || t->store_down)
-            s->hindered[now_ms(s) / 1000 % STORY_S_MAX] = true;
+            s->hindered[now_ms(s) / 1000 % SCENARIO_S_MAX] = true;
         if (now_ms(s) >= next_event) {
             something_happens(s);
             next_event = now_ms(s) + 500 + dice_below(dice, 5000);
@@ -324,7 +324,7 @@ static void tell(struct story *s)
 }
 
 /* The faults end; everything must come to an answer, and then the bags are opened. */
-static void calm_down(struct story *s)
+static void calm_down(struct scenario *s)
 {
     struct testcluster *t = &s->t;
     s->quiet = true;
@@ -356,7 +356,7 @@ static void calm_down(struct story *s)
     }
 }
 
-static size_t count(const struct story *s, uint32_t bag, uint64_t token)
+static size_t count(const struct scenario *s, uint32_t bag, uint64_t token)
 {
     size_t n = 0;
     for (size_t i = 0; i < s->found_n[bag]; i++)
@@ -364,7 +364,7 @@ static size_t count(const struct story *s, uint32_t bag, uint64_t token)
     return n;
 }
 
-static bool crash_after(const struct story *s, uint64_t ms)
+static bool crash_after(const struct scenario *s, uint64_t ms)
 {
     for (size_t i = 0; i < s->crashes_n; i++) {
         if (s->crashes[i].ms >= ms && s->crashes[i].unsaved_ms <= ms)
@@ -373,7 +373,7 @@ static bool crash_after(const struct story *s, uint64_t ms)
     return false;
 }
 
-static void judge(const struct story *s)
+static void judge(const struct scenario *s)
 {
     for (size_t i = 0; i < s->ops_n; i++) {
         const struct op *op = &s->ops[i];
@@ -399,10 +399,10 @@ static void judge(const struct story *s)
     }
 }
 
-static uint64_t run_story(uint64_t seed, struct story *s)
+static uint64_t run_scenario(uint64_t seed, struct scenario *s)
 {
     static const struct troupe_kind *const kinds[] = {&bag_kind};
-    *s = (struct story){.ops = calloc(OPS_MAX, sizeof *s->ops)};
+    *s = (struct scenario){.ops = calloc(OPS_MAX, sizeof *s->ops)};
     list_init(&s->attempts);
     s->single = (struct single){.reply = on_reply, .data = s};
     single_open(&s->t, &s->single, seed, kinds, 1);
@@ -433,12 +433,12 @@ static uint64_t first_seed(void)
 static void keeps_its_promises(void **state)
 {
     (void)state;
-    static struct story s;
+    static struct scenario s;
     uint64_t acks = 0, durable = 0, retries = 0, crashes = 0;
     uint64_t from = first_seed(), to = getenv("TROUPE_TEST_SEED") == NULL ? from + SEEDS : from + 1;
     for (uint64_t seed = from; seed < to; seed++) {
         printf("seed %llu\n", (unsigned long long)seed);
-        run_story(seed, &s);
+        run_scenario(seed, &s);
         acks += s.acks;
         durable += s.durable_acks;
         retries += s.retries;
@@ -449,20 +449,20 @@ static void keeps_its_promises(void **state)
     assert_true(acks > 1000 && durable > 300 && retries > 10);
 }
 
-static void the_same_seed_is_the_same_story(void **state)
+static void the_same_seed_is_the_same_scenario(void **state)
 {
     (void)state;
-    static struct story s;
-    uint64_t first = run_story(4711, &s), again = run_story(4711, &s);
+    static struct scenario s;
+    uint64_t first = run_scenario(4711, &s), again = run_scenario(4711, &s);
     assert_true(first == again);
-    assert_true(first != run_story(4712, &s));
+    assert_true(first != run_scenario(4712, &s));
 }
 
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(keeps_its_promises),
-        cmocka_unit_test(the_same_seed_is_the_same_story),
+        cmocka_unit_test(the_same_seed_is_the_same_scenario),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

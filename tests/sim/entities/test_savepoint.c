@@ -282,7 +282,7 @@ static int set_up(void **state)
 static int tear_down(void **state)
 {
     arena_close(&arena);
-    return close_story(state);
+    return close_scenario(state);
 }
 
 /* Records the outcome as a transaction does, unless it is TROUPE_UNCHANGED. */

@@ -3,8 +3,8 @@
 #include "node/runtime/runtime_impl.h"
 
 static const struct troupe_kind alarm_kind;
-#define STORIES_KINDS &alarm_kind
-#include "tests/sim/fixtures/stories.h"
+#define SCENARIOS_KINDS &alarm_kind
+#include "tests/sim/fixtures/scenarios.h"
 
 #define MINUTE_MS UINT64_C(60000)
 #define DAY_MS    (1440 * MINUTE_MS)
@@ -194,10 +194,10 @@ static void an_unknown_zone_is_refused_when_set_and_retried_when_due(void **stat
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        STORY(each_turn_takes_effect_once_across_a_failover),
-        STORY(missed_turns_follow_the_catch_up_policy),
-        STORY(clock_steps_repeat_no_turn),
-        STORY(an_unknown_zone_is_refused_when_set_and_retried_when_due),
+        SCENARIO(each_turn_takes_effect_once_across_a_failover),
+        SCENARIO(missed_turns_follow_the_catch_up_policy),
+        SCENARIO(clock_steps_repeat_no_turn),
+        SCENARIO(an_unknown_zone_is_refused_when_set_and_retried_when_due),
     };
     int failed = cmocka_run_group_tests(tests, NULL, NULL);
     zones_close(&zones);

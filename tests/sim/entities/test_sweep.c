@@ -1,7 +1,7 @@
 /* Tombstones hold request ids, so a sweep must leave them for the longest request window. */
 #include "inventory.pb-c.h"
 #include "tests/sim/fixtures/clerk.h"
-#include "tests/sim/fixtures/stories.h"
+#include "tests/sim/fixtures/scenarios.h"
 
 enum { WINDOW_MS = 72 * 3600000 };
 
@@ -35,7 +35,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_setup_teardown(a_sweep_respects_a_request_window_of_several_days,
-                                        open_story, close_story),
+                                        open_scenario, close_scenario),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -5,8 +5,8 @@
 #include "node/runtime/runtime_impl.h"
 
 extern const struct troupe_kind link_kind;
-#define STORIES_KINDS &link_kind
-#include "tests/sim/fixtures/stories.h"
+#define SCENARIOS_KINDS &link_kind
+#include "tests/sim/fixtures/scenarios.h"
 
 enum { LINKS = 12, CASTS = 10000 /* more than there can be batches under way */ };
 
@@ -168,10 +168,10 @@ static void a_call_neither_joins_nor_ends_another_calls_trace(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        STORY(a_trace_goes_with_what_a_call_causes),
-        STORY(many_traces_do_not_keep_casts_from_going),
-        STORY(what_is_no_trace_is_ignored),
-        STORY(a_call_neither_joins_nor_ends_another_calls_trace),
+        SCENARIO(a_trace_goes_with_what_a_call_causes),
+        SCENARIO(many_traces_do_not_keep_casts_from_going),
+        SCENARIO(what_is_no_trace_is_ignored),
+        SCENARIO(a_call_neither_joins_nor_ends_another_calls_trace),
     };
     return cmocka_run_group_tests_name("traces", tests, NULL, NULL);
 }

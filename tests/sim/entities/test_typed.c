@@ -179,7 +179,7 @@ static const struct troupe_kind raw_shelf_kind = {
     .stop = raw_stop,
 };
 
-/* ---- stories ---- */
+/* ---- scenarios ---- */
 
 static const struct troupe_kind *kinds[1]; /* of the next run */
 
@@ -198,7 +198,7 @@ static int open_shelves(void **state)
     return 0;
 }
 
-#define SHELVES(name) cmocka_unit_test_setup_teardown(name, open_shelves, close_story)
+#define SHELVES(name) cmocka_unit_test_setup_teardown(name, open_shelves, close_scenario)
 
 static void restart_with(const struct troupe_kind *kind)
 {

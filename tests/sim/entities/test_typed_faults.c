@@ -89,7 +89,7 @@ static const struct troupe_kind relic_kind = {
     .start = relic_start,
     .memory = relic_memory};
 
-/* ---- stories ---- */
+/* ---- scenarios ---- */
 
 static void with_knots(struct runtime_config *config)
 {
@@ -106,7 +106,7 @@ static int open_knots(void **state)
     return 0;
 }
 
-#define KNOTS(name) cmocka_unit_test_setup_teardown(name, open_knots, close_story)
+#define KNOTS(name) cmocka_unit_test_setup_teardown(name, open_knots, close_scenario)
 
 static struct ask *tell(const char *kind, const char *method, int64_t price, enum troupe_ack ack)
 {

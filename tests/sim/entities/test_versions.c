@@ -1,7 +1,7 @@
-/* Stories of version numbers: none is given to two states of an entity, and a reply that says
+/* Scenarios of version numbers: none is given to two states of an entity, and a reply that says
  * `durable` tells the number of the store's row. */
 #include "common/base/name.h"
-#include "tests/sim/fixtures/stories.h"
+#include "tests/sim/fixtures/scenarios.h"
 
 struct told {
     uint64_t version;
@@ -212,17 +212,17 @@ static void an_entity_skips_while_it_waits_to_be_checked(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        STORY(an_entity_that_has_crashed_counts_on_above_what_is_lost),
-        STORY(what_is_lost_is_remembered_when_the_entity_has_left_the_memory),
-        STORY(a_purged_name_counts_on_above_its_unsaved_changes),
-        STORY(a_purged_name_counts_on_above_its_row),
-        STORY(neighbours_that_do_not_change_keep_their_versions),
-        STORY(a_lower_loss_leaves_the_higher_number),
-        STORY(under_a_new_epoch_an_entity_counts_on_from_its_row),
-        STORY(the_mark_of_a_purge_covers_unsaved_changes),
-        STORY(a_second_purge_keeps_the_number_of_the_first),
-        STORY(a_save_that_checks_is_no_change),
-        STORY(an_entity_skips_while_it_waits_to_be_checked),
+        SCENARIO(an_entity_that_has_crashed_counts_on_above_what_is_lost),
+        SCENARIO(what_is_lost_is_remembered_when_the_entity_has_left_the_memory),
+        SCENARIO(a_purged_name_counts_on_above_its_unsaved_changes),
+        SCENARIO(a_purged_name_counts_on_above_its_row),
+        SCENARIO(neighbours_that_do_not_change_keep_their_versions),
+        SCENARIO(a_lower_loss_leaves_the_higher_number),
+        SCENARIO(under_a_new_epoch_an_entity_counts_on_from_its_row),
+        SCENARIO(the_mark_of_a_purge_covers_unsaved_changes),
+        SCENARIO(a_second_purge_keeps_the_number_of_the_first),
+        SCENARIO(a_save_that_checks_is_no_change),
+        SCENARIO(an_entity_skips_while_it_waits_to_be_checked),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

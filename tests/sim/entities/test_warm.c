@@ -1,7 +1,7 @@
 /* Warming: what was saved lately is in memory again soon after its node has died, before anybody
  * asks for it, and nothing else is. */
 #include "common/base/name.h"
-#include "tests/sim/fixtures/stories.h"
+#include "tests/sim/fixtures/scenarios.h"
 
 enum { NODES = 3, BAGS = 300, IDLE_MS = 60000 /* of a bag */, PARTITION_BITS = 8 };
 
@@ -309,16 +309,16 @@ static void what_does_not_start_is_left_alone(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        STORY(what_was_in_use_is_loaded),
-        STORY(what_is_warmed_ages),
-        STORY(it_can_be_switched_off),
-        STORY(it_has_a_limit),
-        STORY(nothing_is_evicted_for_it),
-        STORY(loads_of_calls_go_first),
-        STORY(what_is_lost_meanwhile_is_not_kept),
-        STORY(a_stop_does_not_wait_for_it),
-        STORY(an_outage_is_sat_out),
-        STORY(what_does_not_start_is_left_alone),
+        SCENARIO(what_was_in_use_is_loaded),
+        SCENARIO(what_is_warmed_ages),
+        SCENARIO(it_can_be_switched_off),
+        SCENARIO(it_has_a_limit),
+        SCENARIO(nothing_is_evicted_for_it),
+        SCENARIO(loads_of_calls_go_first),
+        SCENARIO(what_is_lost_meanwhile_is_not_kept),
+        SCENARIO(a_stop_does_not_wait_for_it),
+        SCENARIO(an_outage_is_sat_out),
+        SCENARIO(what_does_not_start_is_left_alone),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

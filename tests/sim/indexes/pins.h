@@ -7,8 +7,8 @@
 
 enum release { INDEXED, PLAIN, NEW, REGROUPED, RELEASES };
 static struct troupe_kind pin_kinds[RELEASES];
-#define STORIES_KINDS &pin_kinds[INDEXED]
-#include "tests/sim/fixtures/stories.h"
+#define SCENARIOS_KINDS &pin_kinds[INDEXED]
+#include "tests/sim/fixtures/scenarios.h"
 
 enum { PUT, SOON, LEND, ERASE, GET, PAIR, REMIND, METHODS, TEXT_BYTES = 32 };
 

@@ -321,22 +321,22 @@ static void a_build_waits_until_all_nodes_know_the_index(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        STORY(a_build_visits_each_stored_entity_once),
-        STORY(a_build_includes_unsaved_entities),
-        STORY(a_build_survives_a_crash_and_failed_requests),
-        STORY(after_a_rollback_only_changed_entities_are_rebuilt),
-        STORY(old_rows_serve_during_a_refresh),
-        STORY(failing_entities_are_listed_and_block_no_queries),
-        STORY(an_entity_that_cannot_start_keeps_its_partition_pending),
-        STORY(a_drop_leaves_no_sets_and_no_entry),
-        STORY(another_grouping_replaces_the_index),
-        STORY(an_index_is_rebuilt_if_a_failover_loses_its_drop),
-        STORY(an_evicted_node_learns_of_new_indexes_before_it_serves),
-        STORY(a_kind_gets_no_index_while_its_map_has_in),
-        STORY(damaged_entities_do_not_open_the_circuit_breaker),
-        STORY(a_lost_build_saves_loaded_entities_again),
-        STORY(a_build_waits_until_computed_rows_are_saved),
-        STORY(a_build_waits_until_all_nodes_know_the_index),
+        SCENARIO(a_build_visits_each_stored_entity_once),
+        SCENARIO(a_build_includes_unsaved_entities),
+        SCENARIO(a_build_survives_a_crash_and_failed_requests),
+        SCENARIO(after_a_rollback_only_changed_entities_are_rebuilt),
+        SCENARIO(old_rows_serve_during_a_refresh),
+        SCENARIO(failing_entities_are_listed_and_block_no_queries),
+        SCENARIO(an_entity_that_cannot_start_keeps_its_partition_pending),
+        SCENARIO(a_drop_leaves_no_sets_and_no_entry),
+        SCENARIO(another_grouping_replaces_the_index),
+        SCENARIO(an_index_is_rebuilt_if_a_failover_loses_its_drop),
+        SCENARIO(an_evicted_node_learns_of_new_indexes_before_it_serves),
+        SCENARIO(a_kind_gets_no_index_while_its_map_has_in),
+        SCENARIO(damaged_entities_do_not_open_the_circuit_breaker),
+        SCENARIO(a_lost_build_saves_loaded_entities_again),
+        SCENARIO(a_build_waits_until_computed_rows_are_saved),
+        SCENARIO(a_build_waits_until_all_nodes_know_the_index),
     };
     return cmocka_run_group_tests(tests, define_pins, NULL);
 }

@@ -286,22 +286,22 @@ static void a_rescue_writes_the_rows_from_the_trail(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        STORY(rows_follow_changes_and_removals),
-        STORY(other_changes_are_saved_early_only_if_rows_change),
-        STORY(only_an_entity_that_exists_has_rows),
-        STORY(an_unchanged_set_is_not_written_again),
-        STORY(a_failing_index_loses_only_its_rows),
-        STORY(a_transaction_writes_all_rows_or_none),
-        STORY(an_import_replaces_the_rows),
-        STORY(rows_revert_with_their_entities),
-        STORY(a_failover_that_loses_nothing_writes_no_rows),
-        STORY(a_set_moves_with_its_entity),
-        STORY(a_change_by_start_is_saved_with_its_rows),
-        STORY(no_state_is_stored_without_the_rows_that_a_failover_lost),
-        STORY(a_lost_transaction_leaves_the_rows_of_the_earlier_state),
-        STORY(a_refused_commit_restores_the_set),
-        STORY(unsaved_rows_are_written_after_a_handoff),
-        STORY(a_rescue_writes_the_rows_from_the_trail),
+        SCENARIO(rows_follow_changes_and_removals),
+        SCENARIO(other_changes_are_saved_early_only_if_rows_change),
+        SCENARIO(only_an_entity_that_exists_has_rows),
+        SCENARIO(an_unchanged_set_is_not_written_again),
+        SCENARIO(a_failing_index_loses_only_its_rows),
+        SCENARIO(a_transaction_writes_all_rows_or_none),
+        SCENARIO(an_import_replaces_the_rows),
+        SCENARIO(rows_revert_with_their_entities),
+        SCENARIO(a_failover_that_loses_nothing_writes_no_rows),
+        SCENARIO(a_set_moves_with_its_entity),
+        SCENARIO(a_change_by_start_is_saved_with_its_rows),
+        SCENARIO(no_state_is_stored_without_the_rows_that_a_failover_lost),
+        SCENARIO(a_lost_transaction_leaves_the_rows_of_the_earlier_state),
+        SCENARIO(a_refused_commit_restores_the_set),
+        SCENARIO(unsaved_rows_are_written_after_a_handoff),
+        SCENARIO(a_rescue_writes_the_rows_from_the_trail),
     };
     return cmocka_run_group_tests(tests, define_pins, NULL);
 }

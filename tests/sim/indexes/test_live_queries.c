@@ -1,7 +1,7 @@
 /* Live queries. */
 #include "node/indexes/indexes_impl.h"
 #include "node/runtime/runtime_impl.h"
-#include "tests/sim/indexes/query_stories.h"
+#include "tests/sim/indexes/query_scenarios.h"
 
 #define CITY_X "$query/show/by_city?eq=x"
 
@@ -409,32 +409,32 @@ static void a_watch_outlives_another_of_the_same_caller(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        STORY(a_page_follows_its_group),
-        STORY(only_nodes_with_live_queries_poll),
-        STORY(a_change_during_a_read_is_not_lost),
-        STORY(the_cursor_precedes_the_first_read),
-        STORY(identical_queries_share_paced_reads),
-        STORY(a_first_page_includes_earlier_writes),
-        STORY(a_busy_topic_does_not_starve_a_first_page),
-        STORY(a_token_resumes_on_another_node),
-        STORY(watchers_learn_of_an_outage_and_its_end),
-        STORY(a_failover_takes_lost_rows_off_the_page),
-        STORY(a_trimmed_change_is_not_lost),
-        STORY(watchers_wait_for_an_incomplete_index),
-        STORY(a_bad_query_leaves_the_others_alone),
-        STORY(events_reach_ordinary_topics_but_no_query),
-        STORY(each_user_has_a_limit),
-        STORY(anonymous_users_cannot_fill_the_node),
-        STORY(an_evicted_page_is_read_again),
-        STORY(large_limits_count_several_times),
-        STORY(a_resumed_page_does_not_go_back),
-        STORY(large_pages_leave_in_portions),
-        STORY(a_node_without_the_kind_refuses),
-        STORY(leaving_frees_a_live_query),
-        STORY(a_page_stops_being_stale_when_the_deploy_ends),
-        STORY(a_change_between_a_failover_and_the_new_cursor_is_not_lost),
-        STORY(too_many_changes_refresh_every_page),
-        STORY(a_watch_outlives_another_of_the_same_caller),
+        SCENARIO(a_page_follows_its_group),
+        SCENARIO(only_nodes_with_live_queries_poll),
+        SCENARIO(a_change_during_a_read_is_not_lost),
+        SCENARIO(the_cursor_precedes_the_first_read),
+        SCENARIO(identical_queries_share_paced_reads),
+        SCENARIO(a_first_page_includes_earlier_writes),
+        SCENARIO(a_busy_topic_does_not_starve_a_first_page),
+        SCENARIO(a_token_resumes_on_another_node),
+        SCENARIO(watchers_learn_of_an_outage_and_its_end),
+        SCENARIO(a_failover_takes_lost_rows_off_the_page),
+        SCENARIO(a_trimmed_change_is_not_lost),
+        SCENARIO(watchers_wait_for_an_incomplete_index),
+        SCENARIO(a_bad_query_leaves_the_others_alone),
+        SCENARIO(events_reach_ordinary_topics_but_no_query),
+        SCENARIO(each_user_has_a_limit),
+        SCENARIO(anonymous_users_cannot_fill_the_node),
+        SCENARIO(an_evicted_page_is_read_again),
+        SCENARIO(large_limits_count_several_times),
+        SCENARIO(a_resumed_page_does_not_go_back),
+        SCENARIO(large_pages_leave_in_portions),
+        SCENARIO(a_node_without_the_kind_refuses),
+        SCENARIO(leaving_frees_a_live_query),
+        SCENARIO(a_page_stops_being_stale_when_the_deploy_ends),
+        SCENARIO(a_change_between_a_failover_and_the_new_cursor_is_not_lost),
+        SCENARIO(too_many_changes_refresh_every_page),
+        SCENARIO(a_watch_outlives_another_of_the_same_caller),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,5 +1,5 @@
 /* Calls of $query. */
-#include "tests/sim/indexes/query_stories.h"
+#include "tests/sim/indexes/query_scenarios.h"
 
 static void put_shows(void)
 {
@@ -288,25 +288,25 @@ static void a_cursor_does_not_fit_another_index_with_the_same_keys(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        STORY(options_select_rows_without_loading_entities),
-        STORY(a_cursor_continues_only_its_own_group),
-        STORY(the_longest_id_is_a_group),
-        STORY(a_large_page_ends_early),
-        STORY(bad_queries_are_refused_at_once),
-        STORY(an_entity_cannot_query),
-        STORY(a_query_does_not_share_an_earlier_read),
-        STORY(the_first_query_follows_the_build_promptly),
-        STORY(an_incomplete_index_answers_only_if_asked_to),
-        STORY(queries_wait_for_a_deploy),
-        STORY(a_node_with_another_revision_says_stale),
-        STORY(a_node_without_the_kind_forwards),
-        STORY(a_forwarded_query_is_retried_if_its_answer_is_lost),
-        STORY(queries_wait_for_the_store_in_a_bounded_queue),
-        STORY(a_former_primary_does_not_answer),
-        STORY(an_anonymous_address_cannot_fill_the_queue),
-        STORY(an_index_that_was_just_declared_elsewhere_is_not_unknown),
-        STORY(a_bound_must_have_the_type_of_the_order),
-        STORY(a_cursor_does_not_fit_another_index_with_the_same_keys),
+        SCENARIO(options_select_rows_without_loading_entities),
+        SCENARIO(a_cursor_continues_only_its_own_group),
+        SCENARIO(the_longest_id_is_a_group),
+        SCENARIO(a_large_page_ends_early),
+        SCENARIO(bad_queries_are_refused_at_once),
+        SCENARIO(an_entity_cannot_query),
+        SCENARIO(a_query_does_not_share_an_earlier_read),
+        SCENARIO(the_first_query_follows_the_build_promptly),
+        SCENARIO(an_incomplete_index_answers_only_if_asked_to),
+        SCENARIO(queries_wait_for_a_deploy),
+        SCENARIO(a_node_with_another_revision_says_stale),
+        SCENARIO(a_node_without_the_kind_forwards),
+        SCENARIO(a_forwarded_query_is_retried_if_its_answer_is_lost),
+        SCENARIO(queries_wait_for_the_store_in_a_bounded_queue),
+        SCENARIO(a_former_primary_does_not_answer),
+        SCENARIO(an_anonymous_address_cannot_fill_the_queue),
+        SCENARIO(an_index_that_was_just_declared_elsewhere_is_not_unknown),
+        SCENARIO(a_bound_must_have_the_type_of_the_order),
+        SCENARIO(a_cursor_does_not_fit_another_index_with_the_same_keys),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

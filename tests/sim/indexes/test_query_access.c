@@ -2,7 +2,7 @@
 #include "node/kinds/policy.h"
 #include "node/kinds/policy_record.h"
 #include "node/runtime/runtime_impl.h"
-#include "tests/sim/indexes/query_stories.h"
+#include "tests/sim/indexes/query_scenarios.h"
 
 #define DENIED TROUPE_PERMISSION_DENIED
 
@@ -137,13 +137,13 @@ static void an_old_rule_never_shows_the_rows_of_a_stricter_release(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        STORY(rules_apply_to_each_caller_of_a_shared_query),
-        STORY(a_revocation_ends_a_live_query),
-        STORY(a_lost_policy_refuses),
-        STORY(the_kind_that_gives_roles_is_a_parent),
-        STORY(invalid_rules_are_refused),
-        STORY(a_slow_read_does_not_outlast_a_revocation),
-        STORY(an_old_rule_never_shows_the_rows_of_a_stricter_release),
+        SCENARIO(rules_apply_to_each_caller_of_a_shared_query),
+        SCENARIO(a_revocation_ends_a_live_query),
+        SCENARIO(a_lost_policy_refuses),
+        SCENARIO(the_kind_that_gives_roles_is_a_parent),
+        SCENARIO(invalid_rules_are_refused),
+        SCENARIO(a_slow_read_does_not_outlast_a_revocation),
+        SCENARIO(an_old_rule_never_shows_the_rows_of_a_stricter_release),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,5 +1,5 @@
 /* The spellings of a query's options, and the advice in its refusals. */
-#include "tests/sim/indexes/query_stories.h"
+#include "tests/sim/indexes/query_scenarios.h"
 
 static void start_typed(void)
 {
@@ -62,9 +62,9 @@ static void an_incomplete_index_says_so(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        STORY(a_date_bound_must_be_unambiguous),
-        STORY(a_topic_takes_common_spellings),
-        STORY(an_incomplete_index_says_so),
+        SCENARIO(a_date_bound_must_be_unambiguous),
+        SCENARIO(a_topic_takes_common_spellings),
+        SCENARIO(an_incomplete_index_says_so),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

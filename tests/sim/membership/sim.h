@@ -1,6 +1,6 @@
 /* A whole cluster of members in one process and in virtual time: the very code that a node runs,
  * and between the members a network in which everything that can go wrong is decided by dice. The
- * same seed gives the same story, event by event (sim.trace).
+ * same seed gives the same scenario, event by event (sim.trace).
  *
  * A node is a row of runs: a crash ends one, a restart begins the next, with the same name, a
  * higher generation and a new address. Nodes are known by their index; it stands in the name, and

@@ -1,4 +1,4 @@
-/* What membership promises, held against whole clusters in virtual time. Each story is the same
+/* What membership promises, held against whole clusters in virtual time. Each scenario is the same
  * each time, so that the times it takes can be asserted. */
 #include <setjmp.h>
 #include <stdarg.h>
@@ -158,7 +158,7 @@ static void test_one_way_loss_removes_once(void **state)
     }
 }
 
-static void test_same_seed_same_story(void **state)
+static void test_same_seed_same_scenario(void **state)
 {
     const struct selection other = {.seed_from = 2, .seed_to = 2};
     struct figures a = run("crash-loss", &one, RULES_TROUPE, 32, 300);
@@ -187,7 +187,7 @@ int main(void)
         cmocka_unit_test(test_restart_is_known_soon),
         cmocka_unit_test(test_nobody_is_resurrected),
         cmocka_unit_test(test_one_way_loss_removes_once),
-        cmocka_unit_test(test_same_seed_same_story),
+        cmocka_unit_test(test_same_seed_same_scenario),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

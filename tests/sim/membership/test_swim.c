@@ -277,7 +277,7 @@ static void limits_of_the_configuration_are_checked(void **state)
     swim_close(swim);
 }
 
-static void one_seed_is_one_story(void **state)
+static void one_seed_is_one_scenario(void **state)
 {
     (void)state;
     uint64_t trace[2];
@@ -305,7 +305,7 @@ int main(void)
         cmocka_unit_test(who_leaves_is_not_suspected),
         cmocka_unit_test(the_highest_incarnation_is_no_end),
         cmocka_unit_test(limits_of_the_configuration_are_checked),
-        cmocka_unit_test(one_seed_is_one_story),
+        cmocka_unit_test(one_seed_is_one_scenario),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

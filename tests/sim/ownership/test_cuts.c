@@ -1,9 +1,9 @@
 /* Network cuts between nodes, and between a node and the store. */
-#define STORIES_KINDS &bag_kind, &board_kind, &diary_kind
+#define SCENARIOS_KINDS &bag_kind, &board_kind, &diary_kind
 #include "node/runtime/runtime_impl.h"
 #include "peer.pb-c.h"
 #include "tests/sim/fixtures/diary.h"
-#include "tests/sim/fixtures/topic_stories.h"
+#include "tests/sim/fixtures/topic_scenarios.h"
 
 enum { BAGS = 24, RECOVER_MS = 4500 };
 
@@ -504,26 +504,26 @@ static void an_outage_of_all_nodes_keeps_them_ready(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        STORY(calls_are_relayed),
-        STORY(watches_and_messages_are_relayed),
-        STORY(a_cut_interrupts_a_handoff),
-        STORY(a_dead_relay_is_replaced),
-        STORY(one_side_of_a_split_takes_over),
-        STORY(one_node_serves_when_all_links_are_cut),
-        STORY(nodes_without_a_kind_survive_a_cut),
-        STORY(a_stopping_node_hands_off_around_a_cut),
-        STORY(a_stopping_node_that_is_cut_off_ends_its_lease),
-        STORY(a_flapping_node_stays_isolated_and_can_stop),
-        STORY(unsaved_changes_keep_the_partitions),
-        STORY(a_failed_isolation_does_not_delay_the_next_one),
-        STORY(a_paused_or_dead_peer_is_not_a_cut),
-        STORY(a_slow_link_is_not_a_cut),
-        STORY(a_request_ages_in_a_paused_relay),
-        STORY(messages_keep_their_order_when_the_route_changes),
-        STORY(a_relayed_call_with_a_lost_reply_is_not_repeated),
-        STORY(a_relay_does_not_lend_its_name),
-        STORY(a_node_without_the_store_sends_its_watchers_away),
-        STORY(an_outage_of_all_nodes_keeps_them_ready),
+        SCENARIO(calls_are_relayed),
+        SCENARIO(watches_and_messages_are_relayed),
+        SCENARIO(a_cut_interrupts_a_handoff),
+        SCENARIO(a_dead_relay_is_replaced),
+        SCENARIO(one_side_of_a_split_takes_over),
+        SCENARIO(one_node_serves_when_all_links_are_cut),
+        SCENARIO(nodes_without_a_kind_survive_a_cut),
+        SCENARIO(a_stopping_node_hands_off_around_a_cut),
+        SCENARIO(a_stopping_node_that_is_cut_off_ends_its_lease),
+        SCENARIO(a_flapping_node_stays_isolated_and_can_stop),
+        SCENARIO(unsaved_changes_keep_the_partitions),
+        SCENARIO(a_failed_isolation_does_not_delay_the_next_one),
+        SCENARIO(a_paused_or_dead_peer_is_not_a_cut),
+        SCENARIO(a_slow_link_is_not_a_cut),
+        SCENARIO(a_request_ages_in_a_paused_relay),
+        SCENARIO(messages_keep_their_order_when_the_route_changes),
+        SCENARIO(a_relayed_call_with_a_lost_reply_is_not_repeated),
+        SCENARIO(a_relay_does_not_lend_its_name),
+        SCENARIO(a_node_without_the_store_sends_its_watchers_away),
+        SCENARIO(an_outage_of_all_nodes_keeps_them_ready),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

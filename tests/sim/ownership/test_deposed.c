@@ -1,7 +1,7 @@
-/* Stories of a store that has failed over while the server before lives on
+/* Scenarios of a store that has failed over while the server before lives on
  * (docs/internals/ownership.md): some of a node's requests reach the deposed one, which does what
  * it is asked, truthfully and in vain. */
-#include "tests/sim/fixtures/stories.h"
+#include "tests/sim/fixtures/scenarios.h"
 
 enum { BAGS = 20, LEASE_OPS = 1u << STORE_REGISTER | 1u << STORE_RENEW | 1u << STORE_LEAVE };
 
@@ -244,16 +244,16 @@ static void a_node_that_is_told_does_not_begin_with_the_old_one(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        STORY(what_it_saves_is_not_acknowledged),
-        STORY(nothing_that_it_says_counts),
-        STORY(its_lease_is_none),
-        STORY(a_node_that_nothing_breaks_hears_of_it),
-        STORY(a_node_on_the_old_server_takes_no_partitions),
-        STORY(a_node_hears_of_it_from_new_runs),
-        STORY(what_leads_nowhere_is_looked_at_less_and_less),
-        STORY(each_failover_is_looked_into_anew),
-        STORY(a_wrong_epoch_costs_a_few_looks),
-        STORY(a_node_that_is_told_does_not_begin_with_the_old_one),
+        SCENARIO(what_it_saves_is_not_acknowledged),
+        SCENARIO(nothing_that_it_says_counts),
+        SCENARIO(its_lease_is_none),
+        SCENARIO(a_node_that_nothing_breaks_hears_of_it),
+        SCENARIO(a_node_on_the_old_server_takes_no_partitions),
+        SCENARIO(a_node_hears_of_it_from_new_runs),
+        SCENARIO(what_leads_nowhere_is_looked_at_less_and_less),
+        SCENARIO(each_failover_is_looked_into_anew),
+        SCENARIO(a_wrong_epoch_costs_a_few_looks),
+        SCENARIO(a_node_that_is_told_does_not_begin_with_the_old_one),
     };
     return cmocka_run_group_tests_name("deposed", tests, NULL, NULL);
 }

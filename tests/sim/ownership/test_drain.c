@@ -1,5 +1,5 @@
-/* Stories of nodes that are to go, or to have nothing: drained by an operator, and stopped. */
-#include "tests/sim/fixtures/stories.h"
+/* Scenarios of nodes that are to go, or to have nothing: drained by an operator, and stopped. */
+#include "tests/sim/fixtures/scenarios.h"
 
 /* SIGTERM: everything moves to the others before the node goes. */
 static void a_node_drains(void **state)
@@ -314,16 +314,16 @@ static void questions_to_the_store_end(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        STORY(a_node_drains),
-        STORY(a_stop_does_not_wait_for_others),
-        STORY(all_stop_amid_handoffs),
-        STORY(an_operator_drains_a_node),
-        STORY(the_last_node_is_not_drained),
-        STORY(a_drained_node_takes_nothing),
-        STORY(all_drain_and_one_stays),
-        STORY(no_drain_without_the_store),
-        STORY(a_drain_outlives_an_eviction),
-        STORY(questions_to_the_store_end),
+        SCENARIO(a_node_drains),
+        SCENARIO(a_stop_does_not_wait_for_others),
+        SCENARIO(all_stop_amid_handoffs),
+        SCENARIO(an_operator_drains_a_node),
+        SCENARIO(the_last_node_is_not_drained),
+        SCENARIO(a_drained_node_takes_nothing),
+        SCENARIO(all_drain_and_one_stays),
+        SCENARIO(no_drain_without_the_store),
+        SCENARIO(a_drain_outlives_an_eviction),
+        SCENARIO(questions_to_the_store_end),
     };
     return cmocka_run_group_tests_name("drain", tests, NULL, NULL);
 }

@@ -1,7 +1,7 @@
-/* Stories of a store that fails over to a standby which lacks what was committed last, or does not
- * know who owns what, and of the order in which its nodes hear of that
+/* Scenarios of a store that fails over to a standby which lacks what was committed last, or does
+ * not know who owns what, and of the order in which its nodes hear of that
  * (docs/internals/ownership.md, "Database failover"). See also test_lost_commits.c. */
-#include "tests/sim/fixtures/stories.h"
+#include "tests/sim/fixtures/scenarios.h"
 
 /* The nodes that made the lost commits answer as the store does. */
 static void lost_commits_stay_lost(void **state)
@@ -316,19 +316,19 @@ static void a_generation_never_goes_back(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        STORY(lost_commits_stay_lost),
-        STORY(lost_claims_are_made_again),
-        STORY(lost_claims_keep_the_memory),
-        STORY(lost_moves_are_made_again),
-        STORY(what_is_lost_does_not_move_along),
-        STORY(who_comes_back_may_have_written),
-        STORY(promises_end_with_news_of_a_failover),
-        STORY(a_long_lease_ends_with_news_of_a_failover),
-        STORY(a_lost_registration_costs_no_memory),
-        STORY(a_generation_never_goes_back),
-        STORY(a_refusal_before_the_recheck_costs_nothing),
-        STORY(a_reply_vouches_for_no_lost_commit),
-        STORY(what_is_being_handed_over_is_not_waited_for),
+        SCENARIO(lost_commits_stay_lost),
+        SCENARIO(lost_claims_are_made_again),
+        SCENARIO(lost_claims_keep_the_memory),
+        SCENARIO(lost_moves_are_made_again),
+        SCENARIO(what_is_lost_does_not_move_along),
+        SCENARIO(who_comes_back_may_have_written),
+        SCENARIO(promises_end_with_news_of_a_failover),
+        SCENARIO(a_long_lease_ends_with_news_of_a_failover),
+        SCENARIO(a_lost_registration_costs_no_memory),
+        SCENARIO(a_generation_never_goes_back),
+        SCENARIO(a_refusal_before_the_recheck_costs_nothing),
+        SCENARIO(a_reply_vouches_for_no_lost_commit),
+        SCENARIO(what_is_being_handed_over_is_not_waited_for),
     };
     return cmocka_run_group_tests_name("failover", tests, NULL, NULL);
 }

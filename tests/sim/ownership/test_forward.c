@@ -1,9 +1,9 @@
-/* Stories of what one node sends to another and what that one cannot take: requests without room,
+/* Scenarios of what one node sends to another and what that one cannot take: requests without room,
  * versions and epochs that no store has given out. */
 #include "common/base/invariant.h"
 #include "common/base/name.h"
 #include "peer.pb-c.h"
-#include "tests/sim/fixtures/stories.h"
+#include "tests/sim/fixtures/scenarios.h"
 
 /* A batch of one partition with one entity, as its owner would send it: "" is an empty state. The
  * owner is asked whether it gives the batch, and a moment later that is forgotten. */
@@ -217,12 +217,12 @@ static void a_refusal_says_nothing_of_an_earlier_attempt(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        STORY(a_last_version_is_not_taken),
-        STORY(too_large_to_be_forwarded),
-        STORY(a_refused_request_is_answered_at_once),
-        STORY(an_absurd_epoch_is_not_believed),
-        STORY(large_casts_leave_in_several_frames),
-        STORY(a_refusal_says_nothing_of_an_earlier_attempt),
+        SCENARIO(a_last_version_is_not_taken),
+        SCENARIO(too_large_to_be_forwarded),
+        SCENARIO(a_refused_request_is_answered_at_once),
+        SCENARIO(an_absurd_epoch_is_not_believed),
+        SCENARIO(large_casts_leave_in_several_frames),
+        SCENARIO(a_refusal_says_nothing_of_an_earlier_attempt),
     };
     return cmocka_run_group_tests_name("forward", tests, NULL, NULL);
 }

@@ -1,7 +1,7 @@
 /* The end of a lease: lost changes are reported, waiting callers are answered, and a restart during
  * a store outage does not end the other nodes' leases. */
 #include "node/effects/lineage.h"
-#include "tests/sim/fixtures/stories.h"
+#include "tests/sim/fixtures/scenarios.h"
 
 enum { BAGS = 30, LEASE_MS = 5000, PATIENT_MS = 60000 };
 
@@ -272,18 +272,18 @@ static void an_isolated_node_refuses_waiting_calls(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        STORY(an_evicted_node_names_what_it_lost),
-        STORY(an_evicted_node_that_repeats_its_claim_loses_nothing),
-        STORY(a_crash_reports_only_unsaved_changes),
-        STORY(a_change_during_a_save_is_reported),
-        STORY(a_handoff_is_no_loss_but_the_receiver_reports_one),
-        STORY(losses_of_crash_recovery_are_reported),
-        STORY(a_restart_stops_no_other_node),
-        STORY(the_restarted_node_keeps_its_promises),
-        STORY(only_a_successor_in_this_cluster_promises),
-        STORY(a_run_whose_name_is_taken_promises_nothing),
-        STORY(an_executed_call_is_answered_when_the_lease_ends),
-        STORY(an_isolated_node_refuses_waiting_calls),
+        SCENARIO(an_evicted_node_names_what_it_lost),
+        SCENARIO(an_evicted_node_that_repeats_its_claim_loses_nothing),
+        SCENARIO(a_crash_reports_only_unsaved_changes),
+        SCENARIO(a_change_during_a_save_is_reported),
+        SCENARIO(a_handoff_is_no_loss_but_the_receiver_reports_one),
+        SCENARIO(losses_of_crash_recovery_are_reported),
+        SCENARIO(a_restart_stops_no_other_node),
+        SCENARIO(the_restarted_node_keeps_its_promises),
+        SCENARIO(only_a_successor_in_this_cluster_promises),
+        SCENARIO(a_run_whose_name_is_taken_promises_nothing),
+        SCENARIO(an_executed_call_is_answered_when_the_lease_ends),
+        SCENARIO(an_isolated_node_refuses_waiting_calls),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

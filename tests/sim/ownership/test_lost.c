@@ -303,16 +303,16 @@ static void a_slow_store_gets_smaller_commits(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        STORY(what_is_dropped_while_it_loads_is_freed),
-        STORY(what_is_dropped_while_it_is_saved_is_freed),
-        STORY(a_reply_does_not_outlive_its_partition),
-        STORY(a_reply_outlives_an_eviction),
-        STORY(forwarded_replies_are_held_too),
-        STORY(without_the_store_a_held_reply_is_revoked),
-        STORY(every_fenced_partition_is_noticed),
-        STORY(a_row_that_is_not_written_is_not_acknowledged),
-        STORY(what_a_commit_has_written_is_not_denied),
-        STORY(a_slow_store_gets_smaller_commits),
+        SCENARIO(what_is_dropped_while_it_loads_is_freed),
+        SCENARIO(what_is_dropped_while_it_is_saved_is_freed),
+        SCENARIO(a_reply_does_not_outlive_its_partition),
+        SCENARIO(a_reply_outlives_an_eviction),
+        SCENARIO(forwarded_replies_are_held_too),
+        SCENARIO(without_the_store_a_held_reply_is_revoked),
+        SCENARIO(every_fenced_partition_is_noticed),
+        SCENARIO(a_row_that_is_not_written_is_not_acknowledged),
+        SCENARIO(what_a_commit_has_written_is_not_denied),
+        SCENARIO(a_slow_store_gets_smaller_commits),
     };
     return cmocka_run_group_tests_name("lost", tests, NULL, NULL);
 }

@@ -1,7 +1,7 @@
-/* Stories of nodes that have lost something and do not know it yet: their lease, time, the one that
- * they have forwarded a call to. */
+/* Scenarios of nodes that have lost something and do not know it yet: their lease, time, the one
+ * that they have forwarded a call to. */
 #include "common/base/invariant.h"
-#include "tests/sim/fixtures/stories.h"
+#include "tests/sim/fixtures/scenarios.h"
 
 static uint32_t renewals_of_1;
 
@@ -104,9 +104,9 @@ static void a_forwarded_call_of_unknown_outcome_is_not_repeated(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        STORY(a_renewal_from_before_a_standstill_confirms_nothing),
-        STORY(an_evicted_run_is_not_confirmed),
-        STORY(a_forwarded_call_of_unknown_outcome_is_not_repeated),
+        SCENARIO(a_renewal_from_before_a_standstill_confirms_nothing),
+        SCENARIO(an_evicted_run_is_not_confirmed),
+        SCENARIO(a_forwarded_call_of_unknown_outcome_is_not_repeated),
     };
     return cmocka_run_group_tests_name("lost_cluster", tests, NULL, NULL);
 }

@@ -1,6 +1,6 @@
 /* The check after a failover (node/entities/persist/check.h): an entity that has lost a commit
- * returns to its stored row and is reported, and the others keep their memory. No story here makes
- * a transaction. */
+ * returns to its stored row and is reported, and the others keep their memory. No scenario here
+ * makes a transaction. */
 #include "node/entities/persist/confirmed.h"
 #include "tests/sim/fixtures/stored.h"
 #include "tests/sim/transactions/wallet_trails.h"

@@ -1,6 +1,6 @@
-/* Stories of moves that go wrong: a node that cannot take what it is given, words that get lost,
+/* Scenarios of moves that go wrong: a node that cannot take what it is given, words that get lost,
  * answers that come late. Nobody dies in them, so nothing may be lost, and all is served again. */
-#include "tests/sim/fixtures/stories.h"
+#include "tests/sim/fixtures/scenarios.h"
 
 /* What it has no room for stays where it is until it is persisted: then it may be read over there.
  */
@@ -274,7 +274,7 @@ static void a_failover_leaves_nothing_frozen_by_a_refused_transfer(void **state)
     }
 }
 
-#define TEST(name) STORY(name)
+#define TEST(name) SCENARIO(name)
 
 /* A counter that nobody needs to keep. */
 static int glance_start(struct troupe_ctx *ctx, struct troupe_bytes saved, bool is_new,
@@ -378,18 +378,18 @@ static void a_row_that_cannot_be_written_holds_up_no_other_move(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        STORY(what_may_be_lost_moves_all_the_same),
-        STORY(a_full_node_takes_nothing_that_is_not_saved),
-        STORY(what_loads_is_not_captured),
-        STORY(moves_rest),
-        STORY(a_row_that_cannot_be_written_holds_up_no_other_move),
-        STORY(a_lost_keep_is_said_again),
-        STORY(a_lost_keep_leaves_nothing_unserved),
-        STORY(a_slow_map_is_good_enough),
-        STORY(what_loads_does_not_hold_a_move_up),
-        STORY(a_late_fence_is_about_an_earlier_run),
-        STORY(a_stop_saves_what_a_refused_transfer_has_left_frozen),
-        STORY(a_failover_leaves_nothing_frozen_by_a_refused_transfer),
+        SCENARIO(what_may_be_lost_moves_all_the_same),
+        SCENARIO(a_full_node_takes_nothing_that_is_not_saved),
+        SCENARIO(what_loads_is_not_captured),
+        SCENARIO(moves_rest),
+        SCENARIO(a_row_that_cannot_be_written_holds_up_no_other_move),
+        SCENARIO(a_lost_keep_is_said_again),
+        SCENARIO(a_lost_keep_leaves_nothing_unserved),
+        SCENARIO(a_slow_map_is_good_enough),
+        SCENARIO(what_loads_does_not_hold_a_move_up),
+        SCENARIO(a_late_fence_is_about_an_earlier_run),
+        SCENARIO(a_stop_saves_what_a_refused_transfer_has_left_frozen),
+        SCENARIO(a_failover_leaves_nothing_frozen_by_a_refused_transfer),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,9 +1,9 @@
-/* Stories of a store that is away, and of what nodes promise each other meanwhile: with different
+/* Scenarios of a store that is away, and of what nodes promise each other meanwhile: with different
  * settings, and to the second. */
 #include "node/entities/entities_impl.h"
 #include "node/runtime/runtime_impl.h"
 #include "peer.pb-c.h"
-#include "tests/sim/fixtures/stories.h"
+#include "tests/sim/fixtures/scenarios.h"
 
 enum { TTL_MS = 5000, MARGIN_MS = 500 };
 
@@ -252,17 +252,17 @@ static void who_has_no_place_has_not_promised(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        STORY(an_outage_stops_nobody),
-        STORY(a_node_without_the_store_is_succeeded),
-        STORY(calls_go_by_a_node_without_the_store),
-        STORY(a_call_does_not_go_to_and_fro),
-        STORY(a_twin_waits_for_promises_to_end),
-        STORY(settings_may_differ),
-        STORY(who_fences_is_not_waited_for),
-        STORY(no_promise_is_shorter_than_asked_for),
-        STORY(a_promise_counts_from_the_question),
-        STORY(a_promise_is_kept),
-        STORY(who_has_no_place_has_not_promised),
+        SCENARIO(an_outage_stops_nobody),
+        SCENARIO(a_node_without_the_store_is_succeeded),
+        SCENARIO(calls_go_by_a_node_without_the_store),
+        SCENARIO(a_call_does_not_go_to_and_fro),
+        SCENARIO(a_twin_waits_for_promises_to_end),
+        SCENARIO(settings_may_differ),
+        SCENARIO(who_fences_is_not_waited_for),
+        SCENARIO(no_promise_is_shorter_than_asked_for),
+        SCENARIO(a_promise_counts_from_the_question),
+        SCENARIO(a_promise_is_kept),
+        SCENARIO(who_has_no_place_has_not_promised),
     };
     return cmocka_run_group_tests_name("outages", tests, NULL, NULL);
 }

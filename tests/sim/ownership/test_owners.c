@@ -1,9 +1,9 @@
-/* Stories of the map of owners that nodes tell each other: what is wrong in it is forgotten, and
+/* Scenarios of the map of owners that nodes tell each other: what is wrong in it is forgotten, and
  * costs nobody what is in memory. */
 #include "node/entities/entities_impl.h"
 #include "node/runtime/runtime_impl.h"
 #include "proto/gossip.h"
-#include "tests/sim/fixtures/stories.h"
+#include "tests/sim/fixtures/scenarios.h"
 
 /* n hears from another one that all partitions are a third one's, at epochs that no store has given
  * out. */
@@ -192,12 +192,12 @@ static void hearsay_that_is_true_costs_what_was_kept(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        STORY(wrong_epochs_are_forgotten),
-        STORY(what_cannot_be_is_not_believed),
-        STORY(a_wrong_epoch_is_forgotten_after_a_batch),
-        STORY(hearsay_costs_no_memory),
-        STORY(a_map_from_before_the_news_is_not_the_last),
-        STORY(hearsay_that_is_true_costs_what_was_kept),
+        SCENARIO(wrong_epochs_are_forgotten),
+        SCENARIO(what_cannot_be_is_not_believed),
+        SCENARIO(a_wrong_epoch_is_forgotten_after_a_batch),
+        SCENARIO(hearsay_costs_no_memory),
+        SCENARIO(a_map_from_before_the_news_is_not_the_last),
+        SCENARIO(hearsay_that_is_true_costs_what_was_kept),
     };
     return cmocka_run_group_tests_name("owners", tests, NULL, NULL);
 }

@@ -1,7 +1,7 @@
 /* Clusters that are large enough for renewals to omit rows, and for links to take turns. */
 #include "node/ownership/ownership_impl.h"
 #include "node/runtime/runtime_impl.h"
-#include "tests/sim/fixtures/stories.h"
+#include "tests/sim/fixtures/scenarios.h"
 
 enum { NODES = TESTCLUSTER_NODES_MAX, BAGS = 64 };
 
@@ -320,24 +320,24 @@ static void a_failing_link_brings_forward_the_other_probes(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        STORY(an_idle_node_watches_three_rows_and_probes_four_links),
-        STORY(a_takeover_follows_the_end_of_the_lease),
-        STORY(a_node_without_neighbors_is_evicted),
-        STORY(a_failover_that_loses_a_join_is_noticed),
-        STORY(a_dead_member_with_a_lease_causes_few_claims),
-        STORY(the_end_of_a_run_makes_the_sweep_ask_again),
-        STORY(a_node_that_cannot_read_the_owners_blocks_no_takeover),
-        STORY(an_operator_sees_the_renewals_of_any_node),
-        STORY(a_request_brings_forward_the_probe_of_its_link),
-        STORY(a_minority_finds_all_its_cut_links),
-        STORY(a_wrong_digest_does_not_end_other_runs),
-        STORY(a_void_renewal_is_followed_by_a_whole_roster),
-        STORY(an_overdue_row_is_watched_until_it_renews),
-        STORY(a_restart_voids_confirmations),
-        STORY(a_run_between_two_renewals_voids_confirmations),
-        STORY(an_answer_from_before_the_end_of_a_run_confirms_nothing),
-        STORY(a_missed_claim_learns_the_owner_without_the_map),
-        STORY(a_failing_link_brings_forward_the_other_probes),
+        SCENARIO(an_idle_node_watches_three_rows_and_probes_four_links),
+        SCENARIO(a_takeover_follows_the_end_of_the_lease),
+        SCENARIO(a_node_without_neighbors_is_evicted),
+        SCENARIO(a_failover_that_loses_a_join_is_noticed),
+        SCENARIO(a_dead_member_with_a_lease_causes_few_claims),
+        SCENARIO(the_end_of_a_run_makes_the_sweep_ask_again),
+        SCENARIO(a_node_that_cannot_read_the_owners_blocks_no_takeover),
+        SCENARIO(an_operator_sees_the_renewals_of_any_node),
+        SCENARIO(a_request_brings_forward_the_probe_of_its_link),
+        SCENARIO(a_minority_finds_all_its_cut_links),
+        SCENARIO(a_wrong_digest_does_not_end_other_runs),
+        SCENARIO(a_void_renewal_is_followed_by_a_whole_roster),
+        SCENARIO(an_overdue_row_is_watched_until_it_renews),
+        SCENARIO(a_restart_voids_confirmations),
+        SCENARIO(a_run_between_two_renewals_voids_confirmations),
+        SCENARIO(an_answer_from_before_the_end_of_a_run_confirms_nothing),
+        SCENARIO(a_missed_claim_learns_the_owner_without_the_map),
+        SCENARIO(a_failing_link_brings_forward_the_other_probes),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

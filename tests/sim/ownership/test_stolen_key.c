@@ -1,10 +1,10 @@
-/* Stories of somebody who has the key of node n2, and so speaks to the others with its certificate.
- * What he says as n2 is n2's word; what he says as another node is not heard. */
+/* Scenarios of somebody who has the key of node n2, and so speaks to the others with its
+ * certificate. What he says as n2 is n2's word; what he says as another node is not heard. */
 #include "node/runtime/runtime_impl.h"
 #include "peer.pb-c.h"
 #include "proto/gossip.h"
 #include "proto/pack.h"
-#include "tests/sim/fixtures/stories.h"
+#include "tests/sim/fixtures/scenarios.h"
 
 enum { BAGS = 20, TIMES = 20 };
 
@@ -158,9 +158,9 @@ static void a_node_does_not_operate_another(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        STORY(a_node_does_not_gossip_as_another),
-        STORY(a_node_does_not_ask_as_another),
-        STORY(a_node_does_not_operate_another),
+        SCENARIO(a_node_does_not_gossip_as_another),
+        SCENARIO(a_node_does_not_ask_as_another),
+        SCENARIO(a_node_does_not_operate_another),
     };
     return cmocka_run_group_tests_name("stolen key", tests, NULL, NULL);
 }

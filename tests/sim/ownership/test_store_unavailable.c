@@ -311,20 +311,20 @@ static void nor_is_it_after_a_failover(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        STORY(memory_calls_go_on_without_the_store),
-        STORY(past_the_lease_calls_wait_and_nothing_is_lost),
-        STORY(the_lease_is_checked_after_the_handler),
-        STORY(questions_to_the_store_tell_that_it_is_away),
-        STORY(a_store_that_refuses_to_save_is_told_of),
-        STORY(a_store_that_refuses_renewals_is_told_of),
-        STORY(a_refusal_that_is_not_repeated_is_forgotten),
-        STORY_OPENED(the_start_tells_that_claims_are_refused),
-        STORY(saves_that_fail_show_while_all_else_works),
-        STORY(renewals_that_fail_show_while_all_else_works),
-        STORY(what_hangs_shows),
-        STORY_OPENED(what_waits_for_its_turn_shows),
-        STORY(a_row_that_is_rejected_is_no_fault_of_the_store),
-        STORY(nor_is_it_after_a_failover),
+        SCENARIO(memory_calls_go_on_without_the_store),
+        SCENARIO(past_the_lease_calls_wait_and_nothing_is_lost),
+        SCENARIO(the_lease_is_checked_after_the_handler),
+        SCENARIO(questions_to_the_store_tell_that_it_is_away),
+        SCENARIO(a_store_that_refuses_to_save_is_told_of),
+        SCENARIO(a_store_that_refuses_renewals_is_told_of),
+        SCENARIO(a_refusal_that_is_not_repeated_is_forgotten),
+        SCENARIO_OPENED(the_start_tells_that_claims_are_refused),
+        SCENARIO(saves_that_fail_show_while_all_else_works),
+        SCENARIO(renewals_that_fail_show_while_all_else_works),
+        SCENARIO(what_hangs_shows),
+        SCENARIO_OPENED(what_waits_for_its_turn_shows),
+        SCENARIO(a_row_that_is_rejected_is_no_fault_of_the_store),
+        SCENARIO(nor_is_it_after_a_failover),
     };
     return cmocka_run_group_tests_name("store away", tests, NULL, NULL);
 }

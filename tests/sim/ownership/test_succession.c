@@ -1,6 +1,6 @@
-/* Stories of nodes that die, or seem to: how soon others have their partitions, and what becomes of
- * those that come back. */
-#include "tests/sim/fixtures/stories.h"
+/* Scenarios of nodes that die, or seem to: how soon others have their partitions, and what becomes
+ * of those that come back. */
+#include "tests/sim/fixtures/scenarios.h"
 
 /* kill -9: the others evict it when its lease is over, and take its partitions. */
 static void a_dead_node_is_succeeded(void **state)
@@ -71,10 +71,10 @@ static void a_long_pause_costs_the_lease(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        STORY(a_dead_node_is_succeeded),
-        STORY(a_young_node_is_succeeded),
-        STORY(a_node_that_dies_young_is_succeeded),
-        STORY(a_long_pause_costs_the_lease),
+        SCENARIO(a_dead_node_is_succeeded),
+        SCENARIO(a_young_node_is_succeeded),
+        SCENARIO(a_node_that_dies_young_is_succeeded),
+        SCENARIO(a_long_pause_costs_the_lease),
     };
     return cmocka_run_group_tests_name("succession", tests, NULL, NULL);
 }

@@ -1,5 +1,5 @@
-/* Stories of a few nodes: they find each other, share the partitions, hand them over alive. */
-#include "tests/sim/fixtures/stories.h"
+/* Scenarios of a few nodes: they find each other, share the partitions, hand them over alive. */
+#include "tests/sim/fixtures/scenarios.h"
 
 static void three_nodes_share_the_partitions(void **state)
 {
@@ -142,13 +142,13 @@ static void all_nodes_know_the_same(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        STORY(three_nodes_share_the_partitions),
-        STORY(a_call_finds_its_entity),
-        STORY(entities_move_alive),
-        STORY(timers_move_along),
-        STORY(moves_keep_their_rate),
-        STORY(a_restart_takes_its_place),
-        STORY(all_nodes_know_the_same),
+        SCENARIO(three_nodes_share_the_partitions),
+        SCENARIO(a_call_finds_its_entity),
+        SCENARIO(entities_move_alive),
+        SCENARIO(timers_move_along),
+        SCENARIO(moves_keep_their_rate),
+        SCENARIO(a_restart_takes_its_place),
+        SCENARIO(all_nodes_know_the_same),
     };
     return cmocka_run_group_tests_name("testcluster", tests, NULL, NULL);
 }

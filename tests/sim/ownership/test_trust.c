@@ -1,4 +1,4 @@
-/* Stories of somebody who reaches the ports of the nodes, and speaks in their names. He knows all
+/* Scenarios of somebody who reaches the ports of the nodes, and speaks in their names. He knows all
  * that they tell each other, but he is none of them: the store does not list him, and what is sent
  * to a node's address does not reach him. */
 #include "common/base/name.h"
@@ -7,7 +7,7 @@
 #include "peer.pb-c.h"
 #include "proto/gossip.h"
 #include "proto/pack.h"
-#include "tests/sim/fixtures/stories.h"
+#include "tests/sim/fixtures/scenarios.h"
 
 enum { SEEN_MS = 100 /* the rows have been read again by then */ };
 
@@ -337,15 +337,15 @@ static void what_a_node_does_not_give_is_not_taken(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        STORY(nobody_has_left_but_by_the_store),
-        STORY(no_run_is_believed_that_is_not_in_the_store),
-        STORY(nobody_is_elsewhere_than_the_store_says),
-        STORY(a_run_from_before_the_upgrade_changes_nothing),
-        STORY(an_invented_node_gets_nothing),
-        STORY(nobody_drains_but_by_his_own_word),
-        STORY(a_death_is_taken_back),
-        STORY(any_number_of_ghosts_costs_the_store_little),
-        STORY(what_a_node_does_not_give_is_not_taken),
+        SCENARIO(nobody_has_left_but_by_the_store),
+        SCENARIO(no_run_is_believed_that_is_not_in_the_store),
+        SCENARIO(nobody_is_elsewhere_than_the_store_says),
+        SCENARIO(a_run_from_before_the_upgrade_changes_nothing),
+        SCENARIO(an_invented_node_gets_nothing),
+        SCENARIO(nobody_drains_but_by_his_own_word),
+        SCENARIO(a_death_is_taken_back),
+        SCENARIO(any_number_of_ghosts_costs_the_store_little),
+        SCENARIO(what_a_node_does_not_give_is_not_taken),
     };
     return cmocka_run_group_tests_name("trust", tests, NULL, NULL);
 }

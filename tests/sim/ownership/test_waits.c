@@ -1,8 +1,8 @@
-/* Stories of nodes that wait for others which may be alive: what proves that they are not, for how
- * long nobody can know, and what an operator can do about it. */
+/* Scenarios of nodes that wait for others which may be alive: what proves that they are not, for
+ * how long nobody can know, and what an operator can do about it. */
 #include "node/entities/entities_impl.h"
 #include "node/runtime/runtime_impl.h"
-#include "tests/sim/fixtures/stories.h"
+#include "tests/sim/fixtures/scenarios.h"
 
 enum { TTL_MS = 5000 };
 
@@ -175,18 +175,18 @@ static void one_of_a_dead_cluster_is_enough(void **state)
 static void who_cannot_know_is_waited_for(void **state)
 {
     (void)state;
-    for (int story = 0; story < 3; story++) {
+    for (int scenario = 0; scenario < 3; scenario++) {
         for (uint32_t i = 0; i < 3; i++)
             t.nodes[i].outage_grace_ms = 60000;
-        start_known(story == 0 ? 1 : 2);
+        start_known(scenario == 0 ? 1 : 2);
         t.nodes[1].believes_own = true;
-        if (story == 1) { /* it leaves, and is back after n0 has died */
+        if (scenario == 1) { /* it leaves, and is back after n0 has died */
             testcluster_stop(&t, 1);
             assert_true(testcluster_until(&t, is_down, 1, 20000));
             testcluster_run(&t, 2000);
         }
         testcluster_crash(&t, 0);
-        if (story == 2) /* its end is not known */
+        if (scenario == 2) /* its end is not known */
             testcluster_crash(&t, 1);
         else
             t.nodes[1].believes = STORE_FATE_BURIED;
@@ -362,21 +362,21 @@ static void who_lives_is_not_evicted(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        STORY(a_wrong_proof_costs_no_name),
-        STORY(a_dead_holder_is_succeeded_by_proof),
-        STORY(proof_counts_for_whoever_asks),
-        STORY(who_has_certainly_died_is_evicted_at_the_second_look),
-        STORY(a_wrong_proof_costs_nobody_its_lease),
-        STORY(an_outage_makes_no_proof_right),
-        STORY(one_of_a_dead_cluster_is_enough),
-        STORY(who_cannot_know_is_waited_for),
-        STORY(a_node_killed_while_it_stops_is_waited_for_briefly),
-        STORY(the_second_node_at_an_address_leaves),
-        STORY(the_address_of_a_dead_node_can_be_used),
-        STORY(who_waits_says_for_whom),
-        STORY(a_lost_run_of_the_own_name_is_evicted),
-        STORY(who_was_evicted_and_lives_is_not_called_gone),
-        STORY(who_lives_is_not_evicted),
+        SCENARIO(a_wrong_proof_costs_no_name),
+        SCENARIO(a_dead_holder_is_succeeded_by_proof),
+        SCENARIO(proof_counts_for_whoever_asks),
+        SCENARIO(who_has_certainly_died_is_evicted_at_the_second_look),
+        SCENARIO(a_wrong_proof_costs_nobody_its_lease),
+        SCENARIO(an_outage_makes_no_proof_right),
+        SCENARIO(one_of_a_dead_cluster_is_enough),
+        SCENARIO(who_cannot_know_is_waited_for),
+        SCENARIO(a_node_killed_while_it_stops_is_waited_for_briefly),
+        SCENARIO(the_second_node_at_an_address_leaves),
+        SCENARIO(the_address_of_a_dead_node_can_be_used),
+        SCENARIO(who_waits_says_for_whom),
+        SCENARIO(a_lost_run_of_the_own_name_is_evicted),
+        SCENARIO(who_was_evicted_and_lives_is_not_called_gone),
+        SCENARIO(who_lives_is_not_evicted),
     };
     return cmocka_run_group_tests_name("waits", tests, NULL, NULL);
 }

@@ -1,5 +1,5 @@
-/* Stories of entities that are given back to their tables. */
-#include "tests/sim/fixtures/keeper_stories.h"
+/* Scenarios of entities that are given back to their tables. */
+#include "tests/sim/fixtures/keeper_scenarios.h"
 
 static void a_give_back_writes_the_rows_anew(void **state)
 {
@@ -304,22 +304,22 @@ static void no_take_without_a_way_back(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        STORY(a_give_back_writes_the_rows_anew),
-        STORY(a_dropped_plan_stays_dropped_without_the_map),
-        STORY(a_delayed_message_prevents_a_give_back),
-        STORY(drop_pending_counts_only_for_its_own_call),
-        STORY(a_give_back_waits_for_answers),
-        STORY(the_tombstone_has_all_keys),
-        STORY(keys_in_entries_from_before_the_map_expire_first),
-        STORY(both_ways_at_once),
-        STORY(tables_that_lack_the_state_refuse),
-        STORY(rows_that_are_only_late_make_it_busy),
-        STORY(a_late_retry_is_not_executed_again),
-        STORY(messages_take_their_receiver_and_are_waited_for),
-        STORY(a_message_that_comes_again_is_known),
-        STORY(watchers_go_on),
-        STORY(rows_must_yield_the_state),
-        STORY(no_take_without_a_way_back),
+        SCENARIO(a_give_back_writes_the_rows_anew),
+        SCENARIO(a_dropped_plan_stays_dropped_without_the_map),
+        SCENARIO(a_delayed_message_prevents_a_give_back),
+        SCENARIO(drop_pending_counts_only_for_its_own_call),
+        SCENARIO(a_give_back_waits_for_answers),
+        SCENARIO(the_tombstone_has_all_keys),
+        SCENARIO(keys_in_entries_from_before_the_map_expire_first),
+        SCENARIO(both_ways_at_once),
+        SCENARIO(tables_that_lack_the_state_refuse),
+        SCENARIO(rows_that_are_only_late_make_it_busy),
+        SCENARIO(a_late_retry_is_not_executed_again),
+        SCENARIO(messages_take_their_receiver_and_are_waited_for),
+        SCENARIO(a_message_that_comes_again_is_known),
+        SCENARIO(watchers_go_on),
+        SCENARIO(rows_must_yield_the_state),
+        SCENARIO(no_take_without_a_way_back),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

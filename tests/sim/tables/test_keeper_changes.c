@@ -1,5 +1,5 @@
-/* Stories of maps with `-- changes: take`, under which a call that changes an entity takes it. */
-#include "tests/sim/fixtures/keeper_stories.h"
+/* Scenarios of maps with `-- changes: take`, under which a call that changes an entity takes it. */
+#include "tests/sim/fixtures/keeper_scenarios.h"
 
 static void a_change_takes_the_name_and_nothing_else_does(void **state)
 {
@@ -157,14 +157,14 @@ static void a_kind_may_have_250_methods(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        STORY(a_change_takes_the_name_and_nothing_else_does),
-        STORY(a_name_goes_back_though_it_is_read),
-        STORY(a_name_goes_back_soon_after_a_lock),
-        STORY(a_name_goes_back_soon_after_a_doubt),
-        STORY(a_change_makes_a_name_firm_before_it_is_saved),
-        STORY(a_task_keeps_a_deleted_entity_from_going_back),
-        STORY(a_name_goes_back_after_a_crash),
-        STORY(a_kind_may_have_250_methods),
+        SCENARIO(a_change_takes_the_name_and_nothing_else_does),
+        SCENARIO(a_name_goes_back_though_it_is_read),
+        SCENARIO(a_name_goes_back_soon_after_a_lock),
+        SCENARIO(a_name_goes_back_soon_after_a_doubt),
+        SCENARIO(a_change_makes_a_name_firm_before_it_is_saved),
+        SCENARIO(a_task_keeps_a_deleted_entity_from_going_back),
+        SCENARIO(a_name_goes_back_after_a_crash),
+        SCENARIO(a_kind_may_have_250_methods),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,6 +1,6 @@
 /* A failover of the store loses a take or a give-back. Both are lost like any commit, without a
  * conflict (storage/conflicts.h). */
-#include "tests/sim/fixtures/keeper_stories.h"
+#include "tests/sim/fixtures/keeper_scenarios.h"
 
 static bool has_conflict(const char *id)
 {
@@ -94,11 +94,11 @@ static void after_a_lost_give_back_troupe_keeps_the_entity(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        STORY(unchanged_rows_are_not_taken_again),
-        STORY(changed_rows_stay),
-        STORY(deleted_rows_stay_deleted),
-        STORY(an_old_lost_take_is_found_too),
-        STORY(after_a_lost_give_back_troupe_keeps_the_entity),
+        SCENARIO(unchanged_rows_are_not_taken_again),
+        SCENARIO(changed_rows_stay),
+        SCENARIO(deleted_rows_stay_deleted),
+        SCENARIO(an_old_lost_take_is_found_too),
+        SCENARIO(after_a_lost_give_back_troupe_keeps_the_entity),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

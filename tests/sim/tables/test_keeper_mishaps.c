@@ -1,7 +1,7 @@
-/* Stories of takes and give-backs in which a step fails, or has an unknown outcome. */
+/* Scenarios of takes and give-backs in which a step fails, or has an unknown outcome. */
 #include "tests/sim/fixtures/stored.h"
 
-#include "tests/sim/fixtures/keeper_stories.h"
+#include "tests/sim/fixtures/keeper_scenarios.h"
 
 enum mishap { FAILS, DONE_UNSAID, LOST_UNSAID, LATE_UNSAID, DRAINS, DIES, FAILS_OVER, MISHAPS };
 static enum mishap mishap;
@@ -170,11 +170,11 @@ static void a_failed_give_back_keeps_no_plan_that_a_failover_lost(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        STORY(any_step_may_go_wrong),
-        STORY(a_lock_does_not_end_a_doubt),
-        STORY(a_give_back_in_doubt_is_outdated_by_a_save),
-        STORY(an_answer_from_before_a_failover_does_not_count),
-        STORY(a_failed_give_back_keeps_no_plan_that_a_failover_lost),
+        SCENARIO(any_step_may_go_wrong),
+        SCENARIO(a_lock_does_not_end_a_doubt),
+        SCENARIO(a_give_back_in_doubt_is_outdated_by_a_save),
+        SCENARIO(an_answer_from_before_a_failover_does_not_count),
+        SCENARIO(a_failed_give_back_keeps_no_plan_that_a_failover_lost),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

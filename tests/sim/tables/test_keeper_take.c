@@ -1,5 +1,5 @@
-/* Stories of entities that Troupe takes from their tables. */
-#include "tests/sim/fixtures/keeper_stories.h"
+/* Scenarios of entities that Troupe takes from their tables. */
+#include "tests/sim/fixtures/keeper_scenarios.h"
 
 static void there_and_back(void **state)
 {
@@ -239,17 +239,17 @@ static void a_message_waits_for_rows_to_be_mended(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        STORY(there_and_back),
-        STORY(the_kind_is_told_and_may_refuse),
-        STORY(rows_that_change_are_read_again),
-        STORY(calls_keep_their_order),
-        STORY(many_go_in_short_requests_and_leave_memory),
-        STORY(a_take_waits_until_a_new_map_is_read),
-        STORY(a_take_finds_rows_that_are_new),
-        STORY(a_take_finds_rows_that_are_newer_than_a_retry),
-        STORY(a_plan_of_the_take_is_on_time),
-        STORY(a_purged_name_is_taken_above_its_mark),
-        STORY(a_message_waits_for_rows_to_be_mended),
+        SCENARIO(there_and_back),
+        SCENARIO(the_kind_is_told_and_may_refuse),
+        SCENARIO(rows_that_change_are_read_again),
+        SCENARIO(calls_keep_their_order),
+        SCENARIO(many_go_in_short_requests_and_leave_memory),
+        SCENARIO(a_take_waits_until_a_new_map_is_read),
+        SCENARIO(a_take_finds_rows_that_are_new),
+        SCENARIO(a_take_finds_rows_that_are_newer_than_a_retry),
+        SCENARIO(a_plan_of_the_take_is_on_time),
+        SCENARIO(a_purged_name_is_taken_above_its_mark),
+        SCENARIO(a_message_waits_for_rows_to_be_mended),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,7 +1,7 @@
-/* Stories of version numbers (test_versions.c) at a change of the keeper: its row is a change, and
- * skips what the partition has lost. */
-#define STORIES_KINDS &leaf_kind, &bag_kind
-#include "tests/sim/fixtures/keeper_stories.h"
+/* Scenarios of version numbers (test_versions.c) at a change of the keeper: its row is a change,
+ * and skips what the partition has lost. */
+#define SCENARIOS_KINDS &leaf_kind, &bag_kind
+#include "tests/sim/fixtures/keeper_scenarios.h"
 
 static uint64_t moved_as; /* the version of the last row that was to change its keeper */
 
@@ -54,8 +54,8 @@ static void a_give_back_skips_lost_numbers(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        STORY(a_take_skips_lost_numbers),
-        STORY(a_give_back_skips_lost_numbers),
+        SCENARIO(a_take_skips_lost_numbers),
+        SCENARIO(a_give_back_skips_lost_numbers),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

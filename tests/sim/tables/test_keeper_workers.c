@@ -1,5 +1,5 @@
-/* Stories of a worker's entities that change their keeper. The helpers for kinds in C are in
- * tests/sim/fixtures/keeper_stories.h. */
+/* Scenarios of a worker's entities that change their keeper. The helpers for kinds in C are in
+ * tests/sim/fixtures/keeper_scenarios.h. */
 #include "tests/sim/workers/test_workers.h"
 
 /* KeeperRequest and Keeper, packed: see keeper.proto. */

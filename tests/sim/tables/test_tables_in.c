@@ -1,11 +1,11 @@
-/* Stories of entities that their tables keep. The memory store has the tables, and the story plays
- * the application. A leaf shows its name, and publishes it when it is read anew. */
+/* Scenarios of entities that their tables keep. The memory store has the tables, and the scenario
+ * plays the application. A leaf shows its name, and publishes it when it is read anew. */
 #include "sample.pb-c.h"
 #include "troupe/entity.h"
 
 static const struct troupe_kind leaf_kind;
-#define STORIES_KINDS &leaf_kind
-#include "tests/sim/fixtures/topic_stories.h"
+#define SCENARIOS_KINDS &leaf_kind
+#include "tests/sim/fixtures/topic_scenarios.h"
 
 typedef Sample__Leaf Leaf;
 enum { PRICE, SET, SCHEME, PASS_ON };
@@ -165,7 +165,7 @@ static uint32_t call_many(uint32_t n)
     return good;
 }
 
-/* ---- stories ---- */
+/* ---- scenarios ---- */
 
 static void maps_come_and_go(void **state)
 {
@@ -400,14 +400,14 @@ static void changes_meet_handoffs_and_crashes(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        STORY(maps_come_and_go),
-        STORY(nothing_of_it_is_changed_or_saved),
-        STORY(bad_rows_stop_only_their_entities),
-        STORY(it_follows_its_rows),
-        STORY(watchers_hear_of_it),
-        STORY(notes_of_a_dead_node_hold_nobody_up),
-        STORY(a_failover_leaves_nothing_stale),
-        STORY(changes_meet_handoffs_and_crashes),
+        SCENARIO(maps_come_and_go),
+        SCENARIO(nothing_of_it_is_changed_or_saved),
+        SCENARIO(bad_rows_stop_only_their_entities),
+        SCENARIO(it_follows_its_rows),
+        SCENARIO(watchers_hear_of_it),
+        SCENARIO(notes_of_a_dead_node_hold_nobody_up),
+        SCENARIO(a_failover_leaves_nothing_stale),
+        SCENARIO(changes_meet_handoffs_and_crashes),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,12 +1,12 @@
-/* Stories of imports, and of rows that follow from states. The memory store has the tables. */
+/* Scenarios of imports, and of rows that follow from states. The memory store has the tables. */
 #include "inventory.pb-c.h"
 #include "sample.pb-c.h"
 #include "troupe/entity.h"
 
 static const struct troupe_kind leaf_kind;
-#define STORIES_KINDS &leaf_kind
+#define SCENARIOS_KINDS &leaf_kind
+#include "tests/sim/fixtures/scenarios.h"
 #include "tests/sim/fixtures/stored.h"
-#include "tests/sim/fixtures/stories.h"
 
 typedef Sample__Leaf Leaf;
 enum { PRICE, RAISE, LOWER, TOUCH, DRIFT, PASS_ON, CREEP, TRADE, LEAVES = 12 };
@@ -498,23 +498,23 @@ static void a_retry_warns_after_a_crash(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        STORY(only_a_new_state_goes_to_the_tables),
-        STORY(rows_are_held_while_the_map_reads_an_unknown_field),
-        STORY(an_entity_reverts_with_its_rows),
-        STORY(a_failover_that_loses_nothing_writes_no_rows),
-        STORY(a_save_that_a_new_map_overtakes_is_repeated),
-        STORY(a_witness_does_not_bring_back_a_lost_state),
-        STORY(no_state_is_stored_without_the_rows_that_a_failover_lost),
-        STORY(an_entity_that_comes_back_knows_nothing_of_its_rows),
-        STORY(refused_rows_follow_without_another_save),
-        STORY(durable_replies_warn_until_the_rows_are_written),
-        STORY(a_retry_warns_after_a_handoff),
-        STORY(a_retry_warns_after_a_crash),
-        STORY(an_import_reaches_the_owner_and_outlives_it),
-        STORY(the_same_state_is_saved_if_only_memory_has_it),
-        STORY(states_are_judged_while_tables_keep_the_entity),
-        STORY(an_entity_of_tables_that_moves_is_read_anew),
-        STORY(a_purged_name_stays_away_on_every_node),
+        SCENARIO(only_a_new_state_goes_to_the_tables),
+        SCENARIO(rows_are_held_while_the_map_reads_an_unknown_field),
+        SCENARIO(an_entity_reverts_with_its_rows),
+        SCENARIO(a_failover_that_loses_nothing_writes_no_rows),
+        SCENARIO(a_save_that_a_new_map_overtakes_is_repeated),
+        SCENARIO(a_witness_does_not_bring_back_a_lost_state),
+        SCENARIO(no_state_is_stored_without_the_rows_that_a_failover_lost),
+        SCENARIO(an_entity_that_comes_back_knows_nothing_of_its_rows),
+        SCENARIO(refused_rows_follow_without_another_save),
+        SCENARIO(durable_replies_warn_until_the_rows_are_written),
+        SCENARIO(a_retry_warns_after_a_handoff),
+        SCENARIO(a_retry_warns_after_a_crash),
+        SCENARIO(an_import_reaches_the_owner_and_outlives_it),
+        SCENARIO(the_same_state_is_saved_if_only_memory_has_it),
+        SCENARIO(states_are_judged_while_tables_keep_the_entity),
+        SCENARIO(an_entity_of_tables_that_moves_is_read_anew),
+        SCENARIO(a_purged_name_stays_away_on_every_node),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -3,8 +3,8 @@
 #include "troupe/entity.h"
 
 static const struct troupe_kind item_kind;
-#define STORIES_KINDS &item_kind
-#include "tests/sim/fixtures/stories.h"
+#define SCENARIOS_KINDS &item_kind
+#include "tests/sim/fixtures/scenarios.h"
 
 enum { READ, ADD, ADD_SOON, PLAN, WAIT, RELEASE, FORWARD, DROP, METHODS_N };
 
@@ -163,11 +163,11 @@ static void a_handler_that_only_sends_leaves_its_entity_deleted(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        STORY(a_rejected_row_refuses_each_call_of_a_crowd),
-        STORY(a_reminder_is_retried_until_the_table_takes_its_row),
-        STORY(a_reporting_table_refuses_no_call),
-        STORY(a_durable_method_can_still_defer_its_reply),
-        STORY(a_handler_that_only_sends_leaves_its_entity_deleted),
+        SCENARIO(a_rejected_row_refuses_each_call_of_a_crowd),
+        SCENARIO(a_reminder_is_retried_until_the_table_takes_its_row),
+        SCENARIO(a_reporting_table_refuses_no_call),
+        SCENARIO(a_durable_method_can_still_defer_its_reply),
+        SCENARIO(a_handler_that_only_sends_leaves_its_entity_deleted),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -9,8 +9,8 @@
 #include "node/tasks/tasks.h"
 
 static const struct troupe_kind job_kind, deaf_kind;
-#define STORIES_KINDS &job_kind, &deaf_kind
-#include "tests/sim/fixtures/stories.h"
+#define SCENARIOS_KINDS &job_kind, &deaf_kind
+#include "tests/sim/fixtures/scenarios.h"
 
 /* ---- the kinds; `deaf` has no callback for outcomes ---- */
 
@@ -267,7 +267,7 @@ static inline void tune(struct testcluster *tc, uint32_t n, struct runtime_confi
 /* Starts node 0 with one worker, whose id is 1. */
 static inline int open_jobs(void **state)
 {
-    open_story(state);
+    open_scenario(state);
     runs_n = workers_ended_n = done_crashes_n = via = 0;
     last_worker = 0;
     kind = "job";
@@ -278,6 +278,6 @@ static inline int open_jobs(void **state)
     return 0;
 }
 
-#define JOB_TEST(name) cmocka_unit_test_setup_teardown(name, open_jobs, close_story)
+#define JOB_TEST(name) cmocka_unit_test_setup_teardown(name, open_jobs, close_scenario)
 
 #endif

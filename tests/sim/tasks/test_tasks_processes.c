@@ -320,11 +320,11 @@ static void a_function_that_holds_up_no_task_gets_ten_minutes(void **state)
     assert_true(processes[runs[0].worker].exits);
 }
 
-#define OWN(name) cmocka_unit_test_setup_teardown(name, open_own, close_story)
+#define OWN(name) cmocka_unit_test_setup_teardown(name, open_own, close_scenario)
 #define BOTH(name)                                                                                 \
     OWN(name),                                                                                     \
     {                                                                                              \
-        "external: " #name, name, open_external, close_story, NULL                                 \
+        "external: " #name, name, open_external, close_scenario, NULL                              \
     }
 
 int main(void)
@@ -337,7 +337,7 @@ int main(void)
         OWN(a_suspect_stays_one_when_its_entity_reloads),
         OWN(a_suspect_that_only_fails_returns_to_the_regular_process),
         OWN(a_suspect_keeps_its_turn_and_waits_for_a_spare_only_so_long),
-        cmocka_unit_test_teardown(a_worker_without_spares_retries_at_once, close_story),
+        cmocka_unit_test_teardown(a_worker_without_spares_retries_at_once, close_scenario),
         OWN(an_uncaught_error_replaces_the_process_and_fails_nobody),
         OWN(a_slot_is_free_when_the_function_has_ended),
         BOTH(a_stuck_function_ends_with_its_process_after_its_neighbours),

@@ -1,7 +1,7 @@
 /* When and where attempts start, what renews a task's budgets, and what watchers see. */
 #include "tests/sim/tasks/jobs.h"
 
-#include "tests/sim/fixtures/topic_stories.h"
+#include "tests/sim/fixtures/topic_scenarios.h"
 
 /* Returns a JSON string of so many KiB. */
 static const char *kib(int n)

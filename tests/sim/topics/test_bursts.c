@@ -1,7 +1,7 @@
 /* Bursts of events, and task events, on their way to watchers and subscribed entities. */
 #include "node/runtime/runtime_impl.h"
 #include "proto/json/type.h"
-#include "tests/sim/fixtures/topic_stories.h"
+#include "tests/sim/fixtures/topic_scenarios.h"
 
 #define TASK      "{\"$task\":{}}"
 #define IMITATION "{\"a\":1,\"$task\":{\"key\":\"k\",\"items\":[]}}"
@@ -238,7 +238,7 @@ static void only_valid_events_of_the_application_are_json(void **state)
     assert_json(&w);
 }
 
-#define FEEDS(name) cmocka_unit_test_setup_teardown(name, open_feeds, close_story)
+#define FEEDS(name) cmocka_unit_test_setup_teardown(name, open_feeds, close_scenario)
 
 int main(void)
 {

@@ -62,8 +62,8 @@ static void it_hears_of_all_after_an_hour_in_which_it_could_not(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        DIARY_STORY(one_entity_hears_of_very_many),
-        DIARY_STORY(it_hears_of_all_after_an_hour_in_which_it_could_not),
+        DIARY_SCENARIO(one_entity_hears_of_very_many),
+        DIARY_SCENARIO(it_hears_of_all_after_an_hour_in_which_it_could_not),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,7 +1,7 @@
 /* An entity learns which users watch it. Most cases run for a kind in C and for one in a worker. */
 #include "node/runtime/runtime_impl.h"
 #include "node/topics/presence.h"
-#include "tests/sim/fixtures/topic_stories.h"
+#include "tests/sim/fixtures/topic_scenarios.h"
 #include "tests/sim/topics/rooms.h"
 
 enum { TABS = 4, POLL_MS = 500, GRACE_MS = PRESENCE_GRACE_MS + 1000, EXPIRY_MS = 26000 };

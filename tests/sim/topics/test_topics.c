@@ -1,6 +1,6 @@
-/* Stories of topics: watched from the node that owns them and from others, in quiet times and when
- * partitions move, nodes die and the store is slow. */
-#include "tests/sim/fixtures/topic_stories.h"
+/* Scenarios of topics: watched from the node that owns them and from others, in quiet times and
+ * when partitions move, nodes die and the store is slow. */
+#include "tests/sim/fixtures/topic_scenarios.h"
 
 /* On the owner, and on another node. */
 static void watchers_hear_what_is_published(void **state)

@@ -1,8 +1,8 @@
-/* Stories of topics that are used as nobody should: news that fill many frames, names and tokens
+/* Scenarios of topics that are used as nobody should: news that fill many frames, names and tokens
  * that make no sense. */
 #include <stdlib.h>
 
-#include "tests/sim/fixtures/topic_stories.h"
+#include "tests/sim/fixtures/topic_scenarios.h"
 
 /* ---- large news ---- */
 
@@ -165,7 +165,7 @@ static void a_token_that_cannot_be_leads_to_the_view(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test_setup_teardown(large_news_come_in_parts, open_loud, close_story),
+        cmocka_unit_test_setup_teardown(large_news_come_in_parts, open_loud, close_scenario),
         BOARDS(what_makes_no_sense_is_refused_with_a_reason),
         BOARDS(a_token_that_cannot_be_leads_to_the_view),
     };

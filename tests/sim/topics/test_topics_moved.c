@@ -1,7 +1,7 @@
-/* Stories of topics whose partitions move, whose owners die, and whose nodes cannot reach each
+/* Scenarios of topics whose partitions move, whose owners die, and whose nodes cannot reach each
  * other: a watcher that keeps its token sees every event, or is told that some may be missing. */
 #include "node/runtime/runtime_impl.h"
-#include "tests/sim/fixtures/topic_stories.h"
+#include "tests/sim/fixtures/topic_scenarios.h"
 
 enum { WATCHERS = 3 };
 
@@ -243,7 +243,7 @@ static void a_wrong_owner_is_mended_for_watchers(void **state)
     (void)state;
     for (size_t i = 0; i < sizeof wrong / sizeof wrong[0]; i++) {
         char id[16], topic[32];
-        close_story(NULL);
+        close_scenario(NULL);
         open_boards(NULL);
         start_calm(4);
         board_on(0, "n1", id);

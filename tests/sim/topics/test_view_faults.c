@@ -5,8 +5,8 @@
 #include "topic.pb-c.h"
 
 static const struct troupe_kind lamp_kind;
-#define STORIES_KINDS &lamp_kind
-#include "tests/sim/fixtures/stories.h"
+#define SCENARIOS_KINDS &lamp_kind
+#include "tests/sim/fixtures/scenarios.h"
 
 static uint64_t broken_until_ns;
 
@@ -136,9 +136,9 @@ static void a_short_fault_only_delays_the_view(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        STORY(a_lasting_fault_is_reported_on_request_until_it_ends),
-        STORY(a_short_fault_only_delays_the_view),
-        STORY(a_view_that_is_too_large_fails_for_its_readers_only),
+        SCENARIO(a_lasting_fault_is_reported_on_request_until_it_ends),
+        SCENARIO(a_short_fault_only_delays_the_view),
+        SCENARIO(a_view_that_is_too_large_fails_for_its_readers_only),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

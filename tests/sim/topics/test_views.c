@@ -1,7 +1,7 @@
-/* Stories of views: what an entity shows, read on its owner and on other nodes. A board shows all
+/* Scenarios of views: what an entity shows, read on its owner and on other nodes. A board shows all
  * texts that were put up, here a letter each, so the length of its view says how new it is. */
 #include "node/runtime/runtime_impl.h"
-#include "tests/sim/fixtures/topic_stories.h"
+#include "tests/sim/fixtures/topic_scenarios.h"
 
 static struct testcluster_answer read_view(uint32_t n, const char *id, uint32_t max_age_ms)
 {
@@ -101,14 +101,14 @@ static void other_nodes_keep_copies_of_what_is_read(void **state)
 
 enum { PUTS_MAX = 2000 };
 
-struct story {
+struct scenario {
     uint64_t done_ns[PUTS_MAX]; /* when the put was answered that made the view so long */
     size_t n;
     size_t served[3]; /* by each node, at most */
     uint32_t reads, copies;
 };
 
-static void put_one(struct story *h, uint32_t n, const char *id)
+static void put_one(struct scenario *h, uint32_t n, const char *id)
 {
     struct testcluster_answer a = tell_board(n, id, "put_safe", "x");
     if (a.status == TROUPE_OK)
@@ -117,7 +117,7 @@ static void put_one(struct story *h, uint32_t n, const char *id)
         fail_msg("%s", a.message);
 }
 
-static void read_one(struct story *h, uint32_t n, const char *id, uint32_t max_age_ms)
+static void read_one(struct scenario *h, uint32_t n, const char *id, uint32_t max_age_ms)
 {
     uint64_t begun_ns = t.now.mono_ns;
     size_t due = 0;
@@ -135,7 +135,7 @@ static void read_one(struct story *h, uint32_t n, const char *id, uint32_t max_a
 }
 
 /* Reads on all nodes, some of which want a copy and some the owner, while the view changes. */
-static void read_on(struct story *h, const char *id, uint32_t writer, uint32_t ms)
+static void read_on(struct scenario *h, const char *id, uint32_t writer, uint32_t ms)
 {
     static const uint32_t ages[] = {1000, 700, 0, 2000, 300, 1000, 600};
     uint64_t end_ns = t.now.mono_ns + ms * TESTCLUSTER_MS;
@@ -151,7 +151,7 @@ static void read_on(struct story *h, const char *id, uint32_t writer, uint32_t m
 static void no_view_is_older_than_promised(void **state)
 {
     (void)state;
-    static struct story h;
+    static struct scenario h;
     memset(&h, 0, sizeof h);
     start_calm(2);
     put_one(&h, 0, "b1");

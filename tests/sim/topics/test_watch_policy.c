@@ -1,7 +1,7 @@
 /* Watches of a kind with a policy, and views that notify. Node 1 owns the club. */
 #include "node/runtime/runtime_impl.h"
 #include "node/topics/topics_impl.h"
-#include "tests/sim/fixtures/topic_stories.h"
+#include "tests/sim/fixtures/topic_scenarios.h"
 #include "tests/sim/topics/clubs.h"
 
 enum { FOLLOWER, OWNER, TABS = 4 };
@@ -341,7 +341,7 @@ static int at_owner(void **state)
 }
 
 #define AT(where, name)                                                                            \
-    ((struct CMUnitTest){#where ": " #name, name, at_##where, close_story, NULL})
+    ((struct CMUnitTest){#where ": " #name, name, at_##where, close_scenario, NULL})
 #define AT_BOTH(name) AT(follower, name), AT(owner, name)
 
 int main(void)

@@ -1,12 +1,12 @@
-/* Stories of the trail: what a node has acknowledged is in its trail or in the store whenever it is
- * killed, and nothing is there that it has given up. */
+/* Scenarios of the trail: what a node has acknowledged is in its trail or in the store whenever it
+ * is killed, and nothing is there that it has given up. */
 #include "common/base/trail.h"
 #include "tests/sim/fixtures/diary.h"
 #include "tests/sim/fixtures/recovery.h"
 
 static struct troupe_kind moody_kind, inky_kind;
-#define STORIES_KINDS &bag_kind, &inky_kind, &moody_kind
-#include "tests/sim/fixtures/stories.h"
+#define SCENARIOS_KINDS &bag_kind, &inky_kind, &moody_kind
+#include "tests/sim/fixtures/scenarios.h"
 
 enum { NODES = 2, TRAIL_BYTES = 1 << 20 };
 
@@ -14,7 +14,7 @@ static uint64_t memories[NODES][TRAIL_BYTES / 8];
 static size_t trail_bytes;
 static uint32_t drain_ms;
 
-/* A bag whose `save` does what the story wants. */
+/* A bag whose `save` does what the scenario wants. */
 static struct mood {
     uint64_t save_ns;
     size_t more_bytes; /* of zeros, which are tokens, too */
@@ -65,12 +65,12 @@ static int open_trails(void **state)
     mood = (struct mood){0};
     trail_bytes = TRAIL_BYTES;
     drain_ms = 0;
-    open_story(state);
+    open_scenario(state);
     t.tune = tune;
     return 0;
 }
 
-#define TRAIL_STORY(name) cmocka_unit_test_setup_teardown(name, open_trails, close_story)
+#define TRAIL_SCENARIO(name) cmocka_unit_test_setup_teardown(name, open_trails, close_scenario)
 
 /* ---- reading trails ---- */
 
@@ -514,7 +514,7 @@ static void kill_while_it_claims_again(uint64_t claim_ms)
 static void a_run_may_be_killed_before_it_hears_that_it_has_claimed_again(void **state)
 {
     for (uint64_t claim_ms = 0; claim_ms < 60; claim_ms += 5) {
-        close_story(state);
+        close_scenario(state);
         open_trails(state);
         start_calm(1);
         give_all(0, 20, "add", 1);
@@ -604,7 +604,7 @@ static void giver_or_receiver_may_be_killed_at_any_step_of_a_move(void **state)
 {
     bool has_moved = false;
     for (uint32_t step = 0; step < 2 * 14; step++) {
-        close_story(state);
+        close_scenario(state);
         open_trails(state);
         start_calm(1);
         give_all(0, 40, "add", 1);
@@ -722,7 +722,7 @@ static void a_lock_that_is_met_late_in_a_stop_is_waited_for(void **state)
 static void a_short_stop_waits_for_locked_rows(void **state)
 {
     for (uint32_t ms = 500; ms <= 2500; ms += 500) {
-        close_story(state);
+        close_scenario(state);
         open_trails(state);
         drain_ms = ms;
         start_calm(2);
@@ -794,42 +794,42 @@ static void a_store_outage_gives_holds_their_full_time_again(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        TRAIL_STORY(a_kill_loses_neither_changes_nor_request_ids),
-        TRAIL_STORY(a_kill_loses_no_request_id_of_a_log),
-        TRAIL_STORY(a_record_stays_until_its_version_is_saved),
-        TRAIL_STORY(a_record_has_the_plans),
-        TRAIL_STORY(what_an_entity_has_given_up_does_not_come_back),
-        TRAIL_STORY(an_old_record_does_not_undo_a_purge),
-        TRAIL_STORY(level_replica_waits_for_the_commit),
-        TRAIL_STORY(a_clean_stop_leaves_it_empty),
-        TRAIL_STORY(a_stop_that_cannot_save_leaves_the_records),
-        TRAIL_STORY(replies_wait_for_the_store_while_it_is_full),
-        TRAIL_STORY(a_large_state_is_there_with_each_reply),
-        TRAIL_STORY(a_state_that_outgrows_the_room_at_once_is_not_acknowledged),
-        TRAIL_STORY(a_change_is_missing_until_its_own_save_is_over),
-        TRAIL_STORY(a_trail_that_is_half_full_is_saved_early),
-        TRAIL_STORY(a_kind_that_turns_slow_gets_a_second_for_its_records),
-        TRAIL_STORY(a_save_that_fails_crashes_its_entity_alone),
-        TRAIL_STORY(a_slow_save_does_not_hold_up_the_turn),
-        TRAIL_STORY(records_follow_a_run_that_registers_anew),
-        TRAIL_STORY(records_that_cannot_follow_a_new_epoch_are_missing),
-        TRAIL_STORY(records_that_have_not_followed_a_new_epoch_are_written),
-        TRAIL_STORY(a_run_may_be_killed_before_it_hears_that_it_has_claimed_again),
-        TRAIL_STORY(the_epoch_that_it_claims_may_be_the_first_after_a_failover),
-        TRAIL_STORY(a_record_of_the_epoch_before_takes_no_commit_back),
-        TRAIL_STORY(records_do_not_follow_the_claim_of_another_run),
-        TRAIL_STORY(records_go_with_the_lost_commits_that_they_build_on),
-        TRAIL_STORY(a_lost_partition_takes_its_records_along),
-        TRAIL_STORY(giver_or_receiver_may_be_killed_at_any_step_of_a_move),
-        TRAIL_STORY(a_partition_stays_while_a_changed_row_is_locked),
-        TRAIL_STORY(a_node_that_joins_may_be_killed_while_rows_are_locked),
-        TRAIL_STORY(a_node_that_stops_waits_for_a_lock),
-        TRAIL_STORY(a_node_that_stops_keeps_rows_that_stay_locked),
-        TRAIL_STORY(only_held_partitions_wait_for_a_recovery),
-        TRAIL_STORY(the_holds_of_a_dead_recovery_expire),
-        TRAIL_STORY(a_store_outage_gives_holds_their_full_time_again),
-        TRAIL_STORY(a_lock_that_is_met_late_in_a_stop_is_waited_for),
-        TRAIL_STORY(a_short_stop_waits_for_locked_rows),
+        TRAIL_SCENARIO(a_kill_loses_neither_changes_nor_request_ids),
+        TRAIL_SCENARIO(a_kill_loses_no_request_id_of_a_log),
+        TRAIL_SCENARIO(a_record_stays_until_its_version_is_saved),
+        TRAIL_SCENARIO(a_record_has_the_plans),
+        TRAIL_SCENARIO(what_an_entity_has_given_up_does_not_come_back),
+        TRAIL_SCENARIO(an_old_record_does_not_undo_a_purge),
+        TRAIL_SCENARIO(level_replica_waits_for_the_commit),
+        TRAIL_SCENARIO(a_clean_stop_leaves_it_empty),
+        TRAIL_SCENARIO(a_stop_that_cannot_save_leaves_the_records),
+        TRAIL_SCENARIO(replies_wait_for_the_store_while_it_is_full),
+        TRAIL_SCENARIO(a_large_state_is_there_with_each_reply),
+        TRAIL_SCENARIO(a_state_that_outgrows_the_room_at_once_is_not_acknowledged),
+        TRAIL_SCENARIO(a_change_is_missing_until_its_own_save_is_over),
+        TRAIL_SCENARIO(a_trail_that_is_half_full_is_saved_early),
+        TRAIL_SCENARIO(a_kind_that_turns_slow_gets_a_second_for_its_records),
+        TRAIL_SCENARIO(a_save_that_fails_crashes_its_entity_alone),
+        TRAIL_SCENARIO(a_slow_save_does_not_hold_up_the_turn),
+        TRAIL_SCENARIO(records_follow_a_run_that_registers_anew),
+        TRAIL_SCENARIO(records_that_cannot_follow_a_new_epoch_are_missing),
+        TRAIL_SCENARIO(records_that_have_not_followed_a_new_epoch_are_written),
+        TRAIL_SCENARIO(a_run_may_be_killed_before_it_hears_that_it_has_claimed_again),
+        TRAIL_SCENARIO(the_epoch_that_it_claims_may_be_the_first_after_a_failover),
+        TRAIL_SCENARIO(a_record_of_the_epoch_before_takes_no_commit_back),
+        TRAIL_SCENARIO(records_do_not_follow_the_claim_of_another_run),
+        TRAIL_SCENARIO(records_go_with_the_lost_commits_that_they_build_on),
+        TRAIL_SCENARIO(a_lost_partition_takes_its_records_along),
+        TRAIL_SCENARIO(giver_or_receiver_may_be_killed_at_any_step_of_a_move),
+        TRAIL_SCENARIO(a_partition_stays_while_a_changed_row_is_locked),
+        TRAIL_SCENARIO(a_node_that_joins_may_be_killed_while_rows_are_locked),
+        TRAIL_SCENARIO(a_node_that_stops_waits_for_a_lock),
+        TRAIL_SCENARIO(a_node_that_stops_keeps_rows_that_stay_locked),
+        TRAIL_SCENARIO(only_held_partitions_wait_for_a_recovery),
+        TRAIL_SCENARIO(the_holds_of_a_dead_recovery_expire),
+        TRAIL_SCENARIO(a_store_outage_gives_holds_their_full_time_again),
+        TRAIL_SCENARIO(a_lock_that_is_met_late_in_a_stop_is_waited_for),
+        TRAIL_SCENARIO(a_short_stop_waits_for_locked_rows),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,7 +1,7 @@
 /* Counts the round trips of calls to different entities, with a near and a far database. */
 #include "node/effects/overlap.h"
 #include "tests/sim/fixtures/bag.h"
-#include "tests/sim/transactions/wallet_stories.h"
+#include "tests/sim/transactions/wallet_scenarios.h"
 
 enum { CALLERS = 3, TRIP_MS = 40, APART_MS = 5 };
 

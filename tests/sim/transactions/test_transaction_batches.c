@@ -1,5 +1,5 @@
 /* Transaction batches: the transactions of a hot entity share a commit. */
-#include "tests/sim/transactions/wallet_stories.h"
+#include "tests/sim/transactions/wallet_scenarios.h"
 
 enum { BURST_MAX = 200 };
 

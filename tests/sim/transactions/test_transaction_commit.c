@@ -1,5 +1,5 @@
 /* Commits and refusals, retries, and the limits of a transaction. */
-#include "tests/sim/transactions/wallet_stories.h"
+#include "tests/sim/transactions/wallet_scenarios.h"
 
 /* ---- outcomes ---- */
 

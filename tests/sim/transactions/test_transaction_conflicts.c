@@ -1,5 +1,5 @@
 /* Transactions that want the same entities: no deadlock, and nobody starves. */
-#include "tests/sim/transactions/wallet_stories.h"
+#include "tests/sim/transactions/wallet_scenarios.h"
 
 enum { ROUNDS = 10, CLIENTS = 8 };
 

@@ -1,6 +1,6 @@
 /* Many wallets that each pay bob at the same moment, which takes far longer than one attempt may.
  */
-#include "tests/sim/transactions/wallet_stories.h"
+#include "tests/sim/transactions/wallet_scenarios.h"
 
 enum { CROWD = 600, SAVE_MS = 200, REMOTE_SAVE_MS = 15 };
 enum { IDLE_MS = 10000 }; /* of a wallet without a state; it passes while the crowd waits */

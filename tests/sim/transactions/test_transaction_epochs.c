@@ -1,6 +1,6 @@
 /* A participant in doubt loses its partition, and wins it back with its memory. troupe-sim hardly
  * ever gets there, so the mutant for this case is planted here. */
-#include "tests/sim/transactions/wallet_stories.h"
+#include "tests/sim/transactions/wallet_scenarios.h"
 
 static bool mutated;
 static uint32_t resolved_anew_n; /* resolutions under a later epoch than the commit's */

@@ -1,5 +1,5 @@
 /* Tests that the errors of transactions name their real cause. */
-#include "tests/sim/transactions/wallet_stories.h"
+#include "tests/sim/transactions/wallet_scenarios.h"
 
 static void a_mistyped_method_is_named_through_any_node(void **state)
 {

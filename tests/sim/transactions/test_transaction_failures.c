@@ -1,11 +1,11 @@
 /* Nodes and the store fail, or partitions move, while a transaction holds its locks. */
-#include "tests/sim/transactions/wallet_stories.h"
+#include "tests/sim/transactions/wallet_scenarios.h"
 
 enum { LOCK_MS_MAX = 2000 };
 
 static uint64_t payment_id;
 
-/* Begins or repeats the story's transaction, through node n. */
+/* Begins or repeats the scenario's transaction, through node n. */
 static struct testcluster_peer *begin_payment(uint32_t n)
 {
     return begin_as(payment_id, n, ann, "run",

@@ -1,6 +1,6 @@
 /* Transactions that no client begins: those of reminders, durable sends and casts. */
 #include "node/plans/entity/plans.h"
-#include "tests/sim/transactions/wallet_stories.h"
+#include "tests/sim/transactions/wallet_scenarios.h"
 
 static void a_reminder_is_a_transaction(void **state)
 {

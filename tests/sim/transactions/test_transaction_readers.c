@@ -2,7 +2,7 @@
 #include "node/entities/entities_impl.h"
 #include "node/runtime/runtime_impl.h"
 #include "node/transactions/entity/locks_impl.h"
-#include "tests/sim/transactions/wallet_stories.h"
+#include "tests/sim/transactions/wallet_scenarios.h"
 
 enum { BUSY_MS = 900, HOLD_MS = 40 };
 

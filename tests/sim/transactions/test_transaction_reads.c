@@ -1,7 +1,7 @@
 /* Transactions that read: they see one moment, cost no commit, and honor the ack level. */
 #include "node/runtime/runtime_impl.h"
 #include "sdk/testkit/cluster/impl.h"
-#include "tests/sim/transactions/wallet_stories.h"
+#include "tests/sim/transactions/wallet_scenarios.h"
 
 static struct rpc_call read_all(void)
 {

@@ -1,8 +1,8 @@
 /* A rollback undoes every effect of a participant, and nothing that came before it. */
-#include "tests/sim/transactions/wallet_stories.h"
+#include "tests/sim/transactions/wallet_scenarios.h"
 
-/* after wallet_stories.h, which chooses the kinds */
-#include "tests/sim/fixtures/topic_stories.h"
+/* after wallet_scenarios.h, which chooses the kinds */
+#include "tests/sim/fixtures/topic_scenarios.h"
 
 /* Runs the script in ann and bob, which have both agreed when the third participant refuses. */
 static void roll_back(const char *script)

@@ -2,7 +2,7 @@
 #include "proto/transaction.h"
 #include "proto/unpack.h"
 #include "telemetry.pb-c.h"
-#include "tests/sim/fixtures/stories.h"
+#include "tests/sim/fixtures/scenarios.h"
 
 static struct arena arena;
 
@@ -15,7 +15,7 @@ static void keep_history(struct testcluster *tc, uint32_t n, struct runtime_conf
 static int setup(void **state)
 {
     arena_init(&arena, 0, 0);
-    open_story(state);
+    open_scenario(state);
     t.tune = keep_history;
     start_calm(1);
     return 0;
@@ -24,7 +24,7 @@ static int setup(void **state)
 static int teardown(void **state)
 {
     arena_close(&arena);
-    return close_story(state);
+    return close_scenario(state);
 }
 
 /* Begins a transaction that puts a token into bag/a, and calls this method of bag/b. */

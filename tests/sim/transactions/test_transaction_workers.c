@@ -29,7 +29,7 @@ static void expect_paid(const char *id, int paid)
     expect(testcluster_begin(&t, 0, &call, 1, LONG_MS), TROUPE_OK, state);
 }
 
-/* Each story begins after a transaction of till/a and till/b. */
+/* Each scenario begins after a transaction of till/a and till/b. */
 static int set_up(void **state)
 {
     open_cluster(NULL);

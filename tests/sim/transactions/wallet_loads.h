@@ -1,8 +1,8 @@
-/* Helpers for stories of wallets that are not in memory, with a store that is far away. */
+/* Helpers for scenarios of wallets that are not in memory, with a store that is far away. */
 #ifndef TROUPE_TESTS_SIM_TRANSACTIONS_WALLET_LOADS_H
 #define TROUPE_TESTS_SIM_TRANSACTIONS_WALLET_LOADS_H
 
-#include "tests/sim/transactions/wallet_stories.h"
+#include "tests/sim/transactions/wallet_scenarios.h"
 
 enum { TRIP_MS = 100 };
 

@@ -3,7 +3,7 @@
 #define TROUPE_TESTS_SIM_TRANSACTIONS_WALLET_TRAILS_H
 
 #include "tests/sim/fixtures/recovery.h"
-#include "tests/sim/transactions/wallet_stories.h"
+#include "tests/sim/transactions/wallet_scenarios.h"
 
 enum { NODES = 3, TRAIL_BYTES = 1 << 20 };
 

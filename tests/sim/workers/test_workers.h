@@ -1,4 +1,4 @@
-/* Stories of one node whose kind `jar` runs in a worker (fake_worker.h). */
+/* Scenarios of one node whose kind `jar` runs in a worker (fake_worker.h). */
 #ifndef TROUPE_TESTS_SIM_WORKERS_TEST_WORKERS_H
 #define TROUPE_TESTS_SIM_WORKERS_TEST_WORKERS_H
 
@@ -42,7 +42,7 @@ static inline void start(uint32_t workers_n)
 }
 
 /* Begins with these knobs, which count from the first hello on. */
-static inline void open_story(struct fake_workers with, uint32_t workers_n)
+static inline void open_scenario(struct fake_workers with, uint32_t workers_n)
 {
     fakes = with;
     fakes.dice = dice_new(1);
@@ -60,7 +60,7 @@ static inline void open_story(struct fake_workers with, uint32_t workers_n)
 static inline int set_up(void **state)
 {
     (void)state;
-    open_story((struct fake_workers){0}, 1);
+    open_scenario((struct fake_workers){0}, 1);
     return 0;
 }
 
@@ -72,11 +72,11 @@ static inline int tear_down(void **state)
     return 0;
 }
 
-/* For a story that begins in another way. */
+/* For a scenario that begins in another way. */
 static inline void begin_anew(struct fake_workers with, uint32_t workers_n)
 {
     tear_down(NULL);
-    open_story(with, workers_n);
+    open_scenario(with, workers_n);
 }
 
 #define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)

@@ -141,7 +141,7 @@ static void expect_in_all(uint32_t k)
     assert_int_equal(fakes.shared_n, 0);
 }
 
-/* ---- stories ---- */
+/* ---- scenarios ---- */
 
 static void calls_follow_their_entities(void **state)
 {
@@ -265,7 +265,7 @@ static void an_event_whose_handler_fails_is_missed(void **state)
 
 /* ---- node 1 stops, and something else happens at each moment of its handoff ---- */
 
-struct story {
+struct scenario {
     void (*run)(void);
 };
 
@@ -276,10 +276,10 @@ static bool is_down(struct testcluster *tc, uint32_t n)
     return tc->nodes[n].rt == NULL;
 }
 
-/* Runs the story once for each moment, on two new nodes whose jars have their first number. */
+/* Runs the scenario once for each moment, on two new nodes whose jars have their first number. */
 static void at_each_moment(void **state)
 {
-    const struct story *story = *state;
+    const struct scenario *scenario = *state;
     static const uint32_t all_ms[] = {0, 1, 2, 4, 8, 20, 60, 150, 250, 400};
     for (size_t i = 0; i < sizeof all_ms / sizeof all_ms[0]; i++) {
         tear_down(NULL);
@@ -289,11 +289,11 @@ static void at_each_moment(void **state)
         assert_true(testcluster_until(&t, has_half, 1, 20000));
         testcluster_run(&t, 5000);
         do_all("put", 0, "");
-        story->run();
+        scenario->run();
     }
 }
 
-/* Workers have slow invocations out when the handoff begins. Returns at the story's moment. */
+/* Workers have slow invocations out when the handoff begins. Returns at the scenario's moment. */
 static void begin_handoff(void)
 {
     testcluster_run(&t, 10);
@@ -349,7 +349,7 @@ static size_t count_in(uint32_t jar)
 /* The old owner's worker answers, twice, when the next owner has done the call. */
 static void a_late_result_of_the_old_owner_is_dropped(void)
 {
-    testcluster_stop(&t, 1); /* the old owner has to live on, so this story moves by a join */
+    testcluster_stop(&t, 1); /* the old owner has to live on, so this scenario moves by a join */
     assert_true(testcluster_until(&t, is_down, 1, 20000));
     testcluster_run(&t, 5000);
     do_all("put", 1, "");
@@ -529,7 +529,7 @@ int main(void)
 #define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
 #define AT_EACH_MOMENT(name)                                                                       \
     {                                                                                              \
-#name, at_each_moment, set_up, tear_down, &(struct story)                                  \
+#name, at_each_moment, set_up, tear_down, &(struct scenario)                               \
         {                                                                                          \
             name                                                                                   \
         }                                                                                          \

@@ -1,4 +1,4 @@
-/* Random stories of three nodes whose kinds run in workers: nodes and workers die, answer late,
+/* Random scenarios of three nodes whose kinds run in workers: nodes and workers die, answer late,
  * twice or nonsense, and partitions move, while callers put numbers into jars as clients do, with
  * request ids and until they are answered: by calls, reminders, durable sends and questions. Each
  * number is in its jar once then, and none is there that nobody has put in. */
@@ -19,7 +19,7 @@ enum {
     CALLERS = 12,
     JARS = 10,
     NUMBERS_MAX = 20000,
-    STORIES = 12,
+    SCENARIOS = 12,
     TROUBLE_MS = 20000, /* then all is well, and everybody ends what he has begun */
     CALM_MS = 10000,
     PAUSE_MS_MAX = 300000, /* of a durable send that has failed often */
@@ -329,16 +329,16 @@ static void numbers_are_put_in_once(void **state)
 {
     (void)state;
     struct dice dice = dice_new(1);
-    for (int i = 0; i < STORIES; i++) {
+    for (int i = 0; i < SCENARIOS; i++) {
         uint64_t seed = dice_throw(&dice);
-        printf("story %llu\n", (unsigned long long)seed);
+        printf("scenario %llu\n", (unsigned long long)seed);
         tell(seed);
     }
 }
 
 int main(int argc, char **argv)
 {
-    if (argc > 1) { /* one story, by its number */
+    if (argc > 1) { /* one scenario, by its number */
         tell(strtoull(argv[1], NULL, 10));
         return 0;
     }

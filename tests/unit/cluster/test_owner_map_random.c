@@ -179,8 +179,9 @@ static void test_converge(void **state)
     (void)state;
     static struct world w;
     w.dice = dice_new(20240817);
-    for (uint32_t story = 0; story < 60; story++) {
-        world_open(&w, 3 + story % 4, story % 20 == 0 ? PARTITIONS_MAX : 256U << below(&w, 5));
+    for (uint32_t scenario = 0; scenario < 60; scenario++) {
+        world_open(&w, 3 + scenario % 4,
+                   scenario % 20 == 0 ? PARTITIONS_MAX : 256U << below(&w, 5));
         for (uint32_t step = below(&w, 400); step > 0; step--) {
             if (below(&w, 5) == 0)
                 claim(&w);
@@ -307,7 +308,7 @@ static void test_garbage(void **state)
     static struct world w;
     uint8_t out[SIZE];
     w.dice = dice_new(8);
-    for (int story = 0; story < 20; story++) {
+    for (int scenario = 0; scenario < 20; scenario++) {
         world_open(&w, 2, 256);
         for (int i = 0; i < 300; i++) {
             size_t len = some_payload(&w, out);

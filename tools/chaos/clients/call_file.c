@@ -1,5 +1,5 @@
 /* See call_file.h. Everything is checked when the file is read, also some requests that each line
- * gives: a mistake is told with its line, and not in the middle of a story. */
+ * gives: a mistake is told with its line, and not in the middle of a scenario. */
 #include "tools/chaos/clients/call_file.h"
 
 #include <stdio.h>

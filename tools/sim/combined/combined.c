@@ -21,7 +21,7 @@ struct world *combined__world(void)
 
 void *combined__alloc(struct world *w, size_t bytes)
 {
-    void *memory = arena_calloc(&w->combined->story, 1, bytes);
+    void *memory = arena_calloc(&w->combined->scenario, 1, bytes);
     INVARIANT(memory != NULL);
     return memory;
 }
@@ -126,7 +126,7 @@ void combined_configure(struct world *w, uint32_t node, struct runtime_config *c
 {
     if (w->combined == NULL)
         return;
-    sim_kinds_add(&w->combined->story, config, combined__kind_for(w, node));
+    sim_kinds_add(&w->combined->scenario, config, combined__kind_for(w, node));
     config->code_of = combined__code_of;
     config->code_data = w;
     config->task_grace_ms = world_chance(w, 500) ? TASK_GRACE_MS : 0;
@@ -141,7 +141,7 @@ void combined_open(struct world *w)
     struct combined *all = w->combined = calloc(1, sizeof *all);
     INVARIANT(all != NULL);
     the_world = w;
-    arena_init(&all->story, 64 << 10, 0);
+    arena_init(&all->scenario, 64 << 10, 0);
     arena_init(&all->scratch, 16 << 10, 0);
     all->think_ms = (uint32_t)THINK_MS_MIN << dice_below(&w->dice, 3);
     all->has_relays = world_chance(w, 500);
@@ -161,7 +161,7 @@ void combined_close(struct world *w)
     if (w->combined == NULL)
         return;
     the_world = NULL;
-    arena_close(&w->combined->story);
+    arena_close(&w->combined->scenario);
     arena_close(&w->combined->scratch);
     free(w->combined->orders.all);
     free(w->combined->steps.all);

@@ -247,7 +247,7 @@ void combined_test_history(struct world *w)
     check_purged(w);
     if (!world_chance(w, 500))
         return;
-    story_wait_for_calm(w);
+    scenario_wait_for_calm(w);
     upgrade(w);
     expire(w);
 }

@@ -113,7 +113,7 @@ void combined_test_leases(struct world *w)
     struct followed all[MEMBERS_PERMANENT];
     if (w->combined == NULL || w->failed || w->no_faults || !world_chance(w, 400))
         return;
-    story_wait_for_calm(w);
+    scenario_wait_for_calm(w);
     for (uint32_t slot = 0; !w->failed && slot < MEMBERS_PERMANENT; slot++)
         start_task(w, w->combined->active[slot], &all[slot]);
     if (w->failed)

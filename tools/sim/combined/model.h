@@ -191,10 +191,10 @@ struct combined {
     bool delays_fetches; /* all answers with roles are as late as they can be */
     uint32_t history_changes, member_version; /* see struct release */
     uint32_t think_ms;
-    bool has_relays;             /* the run has relays, and a small `backlog-max` */
-    uint64_t served_ns;          /* when a client last got OK */
-    bool rest;                   /* the clients begin no more orders */
-    struct arena story, scratch; /* freed at the end of the run, and of each check */
+    bool has_relays;                /* the run has relays, and a small `backlog-max` */
+    uint64_t served_ns;             /* when a client last got OK */
+    bool rest;                      /* the clients begin no more orders */
+    struct arena scenario, scratch; /* freed at the end of the run, and of each check */
 };
 
 /* ---- effects.c ---- */

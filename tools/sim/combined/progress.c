@@ -15,7 +15,7 @@ const char *combined_probe_cut(struct world *w)
         struct order *o = combined__make_probe(w, slot);
         const char *error = combined__complete(w, o, slot % (w->nodes_n - 1), CUT_PROBE_MS);
         if (error != NULL)
-            return arena_printf(&w->combined->story,
+            return arena_printf(&w->combined->scenario,
                                 "the transaction of order %u does not commit in %d ms: %s",
                                 o->number, CUT_PROBE_MS, error);
         w->stats.combined.cut_transactions++;

@@ -67,7 +67,7 @@ void combined_test_revocation(struct world *w)
     if (w->combined == NULL || w->failed || !world_chance(w, 300))
         return;
     struct member *parent = w->combined->active[2], *child = w->combined->active[3];
-    story_wait_for_calm(w);
+    scenario_wait_for_calm(w);
     if (w->combined->has_slow_roles)
         revoke_during_fetch(w, parent);
     complete(w, combined__make_roles(w, parent, (struct member_roles){.guests = 1}));

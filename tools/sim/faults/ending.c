@@ -198,7 +198,7 @@ static void restart_all(struct world *w)
             world_fail(w, "%d s after they were told to stop, some nodes still run", STOP_S);
         world_run(w, w->now_ns + STEP_MS * WORLD_MS);
     }
-    story_wait_for_calm(w);
+    scenario_wait_for_calm(w);
 }
 
 /* A later version is one that a reminder or a message has made meanwhile. */

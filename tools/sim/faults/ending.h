@@ -1,4 +1,4 @@
-/* The end of a story of an author's kinds: the faults are over, and the cluster has healed. */
+/* The end of a scenario of an author's kinds: the faults are over, and the cluster has healed. */
 #ifndef TROUPE_TOOLS_SIM_FAULTS_ENDING_H
 #define TROUPE_TOOLS_SIM_FAULTS_ENDING_H
 

@@ -11,7 +11,7 @@
 #include <stdlib.h>
 
 enum {
-    EVERY_MS_MIN = 500, /* from one fault to the next at most, in the worst of stories */
+    EVERY_MS_MIN = 500, /* from one fault to the next at most, in the worst of scenarios */
     DOWN_MS_MAX = 8000,
     PAUSE_SHORT_MS_MAX = 3000,
     PAUSE_LONG_MS_MAX = 14000, /* beyond the lease */
@@ -429,7 +429,7 @@ static void something_happens(struct world *w, void *data)
     world_at(w, w->now_ns + 10 * WORLD_MS + draw_ms(w, w->fault_every_ms), something_happens, data);
 }
 
-/* Not all kinds of faults in every story, nor as many of them: what several together would hide
+/* Not all kinds of faults in every scenario, nor as many of them: what several together would hide
  * shows when there is one alone (Groce et al., "Swarm testing", ISSTA 2012). */
 void faults_open(struct world *w)
 {
@@ -441,7 +441,7 @@ void faults_open(struct world *w)
     w->fault_every_ms = EVERY_MS_MIN << dice_below(&w->dice, 4);
     w->wrong_proofs = dice_below(&w->dice, 3) == 0;
     world_at(w, w->now_ns + 4 * WORLD_S, something_happens, NULL);
-    uint64_t first_ms = w->seconds * UINT64_C(1000) * 2 / 3; /* so that short stories have one */
+    uint64_t first_ms = w->seconds * UINT64_C(1000) * 2 / 3; /* so that short scenarios have one */
     first_ms = first_ms < FAILOVER_EVERY_MS_MIN ? first_ms : FAILOVER_EVERY_MS_MIN;
     if (w->mutant_after != FAILOVER_NONE)
         world_at(w, w->now_ns + 3 * WORLD_S, standby_comes_once, NULL);

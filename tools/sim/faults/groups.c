@@ -29,7 +29,7 @@ const struct group_info group_infos[GROUPS] = {
     [GROUP_UNTOLD] = {"untold-nodes", "nodes that stay connected to such a primary"},
 };
 
-/* Three in four, so that many stories have several together, and many lack each. */
+/* Three in four, so that many scenarios have several together, and many lack each. */
 void groups_draw(struct world *w, uint64_t on, uint64_t off)
 {
     uint64_t drawn = dice_throw(&w->dice);

@@ -1,5 +1,5 @@
-/* Groups of faults and of work that a story may have or not, beside what faults.c always draws
- * from. Each can be switched off for all stories: troupe-sim --NAME off. */
+/* Groups of faults and of work that a scenario may have or not, beside what faults.c always draws
+ * from. Each can be switched off for all scenarios: troupe-sim --NAME off. */
 #ifndef TROUPE_TOOLS_SIM_FAULTS_GROUPS_H
 #define TROUPE_TOOLS_SIM_FAULTS_GROUPS_H
 
@@ -47,11 +47,11 @@ struct group_info {
      GROUP_BIT(GROUP_KEEPERS) | GROUP_BIT(GROUP_WORKERS) | GROUP_BIT(GROUP_TASKS) |                \
      GROUP_BIT(GROUP_COLLECTIONS) | GROUP_BIT(GROUP_TRANSACTIONS) | GROUP_BIT(GROUP_COMBINED))
 
-/* Groups that a story has only if they are asked for. A map has every node look for changes ten
- * times a second, which makes stories slower. */
+/* Groups that a scenario has only if they are asked for. A map has every node look for changes ten
+ * times a second, which makes scenarios slower. */
 #define GROUPS_ON_REQUEST GROUP_BIT(GROUP_KEEPERS)
 
-/* Groups that half of the stories have, not three in four: kinds in C need their share, too. */
+/* Groups that half of the scenarios have, not three in four: kinds in C need their share, too. */
 #define GROUPS_IN_HALF                                                                             \
     (GROUP_BIT(GROUP_WORKERS) | GROUP_BIT(GROUP_LASTING_CUTS) | GROUP_BIT(GROUP_RELEASES) |        \
      GROUP_BIT(GROUP_TASKS) | GROUP_BIT(GROUP_COLLECTIONS) | GROUP_BIT(GROUP_TRANSACTIONS))
@@ -65,7 +65,7 @@ struct group_info {
 extern const struct group_info group_infos[GROUPS];
 
 struct world;
-/* Which of them this story has. Bits of those that every story has, and that none has. */
+/* Which of them this scenario has. Bits of those that every scenario has, and that none has. */
 void groups_draw(struct world *w, uint64_t on, uint64_t off);
 bool group_is_on(const struct world *w, enum group group);
 

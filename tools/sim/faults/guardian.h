@@ -1,5 +1,5 @@
 /* A guardian for the simulator, as a node has one (node/shell/guardian/guardian.h): an author's
- * kinds are C, and may end the process that runs them, or never return. The stories are told in a
+ * kinds are C, and may end the process that runs them, or never return. The scenarios are told in a
  * process of their own, and this one says in which entity's callback that happened. */
 #ifndef TROUPE_TOOLS_SIM_FAULTS_GUARDIAN_H
 #define TROUPE_TOOLS_SIM_FAULTS_GUARDIAN_H

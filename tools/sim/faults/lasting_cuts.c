@@ -107,7 +107,7 @@ void lasting_cuts_run(struct world *w)
         return;
     for (int i = 0; i == 0 || (i < SETTLE_ROUNDS && is_recovering(w)); i++) {
         world_run(w, w->now_ns + SETTLE_S * WORLD_S);
-        story_wait_for_calm(w);
+        scenario_wait_for_calm(w);
     }
     uint64_t runs = sum_of_runs(w);
     bool apart[NODES_MAX] = {false};

@@ -1,5 +1,5 @@
 /* Faults that aim at the owner of one partition: its process dies, also inside a record or while
- * rows are locked, or its machine dies. Every story with trails has some. */
+ * rows are locked, or its machine dies. Every scenario with trails has some. */
 #ifndef TROUPE_TOOLS_SIM_FAULTS_STRIKES_H
 #define TROUPE_TOOLS_SIM_FAULTS_STRIKES_H
 

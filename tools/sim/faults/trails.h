@@ -7,7 +7,7 @@
 
 #include "tools/sim/world.h"
 
-/* Gives a run that is about to start its trail, in stories that have trails. */
+/* Gives a run that is about to start its trail, in scenarios that have trails. */
 void trails_make(struct run *run, struct runtime_config *config);
 /* Takes the trail as it is now: whatever the run does to it later, it does after its death. */
 void trails_freeze(struct run *run);
@@ -26,7 +26,7 @@ void trails_committed(const struct run *run, const struct store_request *r);
 /* Returns why the partition, which is claimed from that run, may lack what the run has
  * acknowledged from memory. */
 enum loss trails_loss(const struct run *run, uint32_t pid, bool impatient);
-/* Frees what is kept of the run, at the end of the story. */
+/* Frees what is kept of the run, at the end of the scenario. */
 void trails_free(struct run *run);
 
 #endif

@@ -38,7 +38,7 @@ static Troupe__Rpc__ImportCollection *describe(struct arena *arena, const struct
 
 struct troupe_bytes journals__import_request(struct world *w, uint32_t seed)
 {
-    struct arena *arena = &w->journals->story;
+    struct arena *arena = &w->journals->scenario;
     struct journal_state s = {0};
     struct dice dice = {seed};
     for (uint32_t i = 0; i < 2 * JOURNAL_STEPS_MAX; i++)

@@ -58,7 +58,7 @@ void journals_fail_over(struct world *w)
 void journals_configure(struct world *w, struct runtime_config *config)
 {
     if (w->journals != NULL)
-        sim_kinds_add(&w->journals->story, config, &journal_kind);
+        sim_kinds_add(&w->journals->scenario, config, &journal_kind);
 }
 
 void journals_open(struct world *w)
@@ -68,7 +68,7 @@ void journals_open(struct world *w)
     struct journals *js = w->journals = calloc(1, sizeof *js);
     INVARIANT(js != NULL);
     the_world = w;
-    arena_init(&js->story, 0, 0);
+    arena_init(&js->scenario, 0, 0);
     arena_init(&js->scratch, 16 << 10, 0);
     for (unsigned i = 0; i < JOURNALS_N; i++) {
         struct journal *j = &js->all[i];
@@ -89,7 +89,7 @@ void journals_close(struct world *w)
     if (w->journals == NULL)
         return;
     the_world = NULL;
-    arena_close(&w->journals->story);
+    arena_close(&w->journals->scenario);
     arena_close(&w->journals->scratch);
     free(w->journals);
 }

@@ -32,7 +32,7 @@ struct journals {
     struct journal all[JOURNALS_N];
     struct journal_client clients[JOURNAL_CLIENTS];
     uint64_t age_every_ms;
-    struct arena story, scratch; /* freed at the end of the run, and of each check */
+    struct arena scenario, scratch; /* freed at the end of the run, and of each check */
 };
 
 /* Returns the world, for callbacks and wrapped functions. NULL: the run has no journals. */

@@ -37,7 +37,7 @@ typedef bool (*condition_cb)(const struct world *w, char why[64]);
 static bool is_all_served(const struct world *w, char why[64])
 {
     for (uint32_t pid = 0; pid < PARTITIONS; pid++) {
-        if (!story_is_served(w, pid)) {
+        if (!scenario_is_served(w, pid)) {
             snprintf(why, 64, "partition %u is not served", pid);
             return false;
         }
@@ -265,7 +265,7 @@ static uint64_t fail_over(struct world *w)
     uint64_t begun_ns = w->now_ns;
     disk_fail_over(w, WORLD_S);
     world_run(w, w->now_ns + WORLD_S);
-    story_wait_for_calm(w);
+    scenario_wait_for_calm(w);
     scale__settle(w);
     return (w->now_ns - begun_ns) / WORLD_MS;
 }

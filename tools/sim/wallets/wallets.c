@@ -33,7 +33,7 @@ struct bank *wallets__bank(struct world *w, uint64_t era)
         bank = bank->next;
     if (bank != NULL)
         return bank;
-    bank = arena_calloc(&ws->story, 1, sizeof *bank);
+    bank = arena_calloc(&ws->scenario, 1, sizeof *bank);
     INVARIANT(bank != NULL);
     bank->era = era;
     bank->next = ws->banks;
@@ -81,7 +81,7 @@ void *wallets__add(struct world *w, struct numbered *list, size_t bytes, uint32_
         INVARIANT(list->all != NULL);
     }
     *number = list->n;
-    list->all[list->n] = arena_calloc(&w->wallets->story, 1, bytes);
+    list->all[list->n] = arena_calloc(&w->wallets->scenario, 1, bytes);
     INVARIANT(list->all[list->n] != NULL);
     return list->all[list->n];
 }
@@ -202,7 +202,7 @@ _Static_assert(WALLET_CLIENTS >= WALLETS_SOLID,
 void wallets_configure(struct world *w, struct runtime_config *config)
 {
     if (w->wallets != NULL)
-        sim_kinds_add(&w->wallets->story, config, &wallet_kind);
+        sim_kinds_add(&w->wallets->scenario, config, &wallet_kind);
 }
 
 void wallets_open(struct world *w)
@@ -212,7 +212,7 @@ void wallets_open(struct world *w)
     struct wallets *ws = w->wallets = calloc(1, sizeof *ws);
     INVARIANT(ws != NULL);
     the_world = w;
-    arena_init(&ws->story, 64 << 10, 0);
+    arena_init(&ws->scenario, 64 << 10, 0);
     arena_init(&ws->scratch, 16 << 10, 0);
     ws->think_ms = (uint32_t)THINK_MS_MIN << dice_below(&w->dice, 4);
     ws->hot_per_mille = (uint32_t)dice_below(&w->dice, 700);
@@ -227,7 +227,7 @@ void wallets_close(struct world *w)
     if (w->wallets == NULL)
         return;
     the_world = NULL;
-    arena_close(&w->wallets->story);
+    arena_close(&w->wallets->scenario);
     arena_close(&w->wallets->scratch);
     free(w->wallets->transfers.all);
     free(w->wallets->steps.all);

@@ -128,7 +128,7 @@ struct wallets {
     uint64_t steady_ns;    /* no node has started, ended or moved a partition since then */
     uint64_t upheavals;    /* the count of such events */
     bool mapped, rest;
-    struct arena story, scratch; /* freed at the end of the run, and of each check */
+    struct arena scenario, scratch; /* freed at the end of the run, and of each check */
 };
 
 /* ---- wallets.c ---- */

@@ -23,7 +23,7 @@ enum {
     WORKER_SILENT_MS = 2000, /* the setting worker-timeout */
     RESTART_MS = 100,
     LEAVE_MS_MAX = 500,
-    HANDLER_US_MAX = 20000, /* in the slowest of stories */
+    HANDLER_US_MAX = 20000, /* in the slowest of scenarios */
     SLOW_MS_MAX = 600,      /* of one invocation, in a slow spell */
     LATE_MS_MAX = 9000,     /* beyond the time after which the node cancels a call */
     DECLINE_MS = 200,       /* after which a blocked worker reports */
@@ -35,7 +35,7 @@ enum {
 enum role { ROLE_KINDS, ROLE_PROJECT_TASKS, ROLE_MEMBER_TASKS };
 
 struct process {
-    struct process *next; /* all of the story */
+    struct process *next; /* all of the scenario */
     struct run *run;
     uint64_t id;
     struct release release;
@@ -73,7 +73,7 @@ struct processes {
     uint32_t erring_per_mille;
     bool has_erred;
 
-    struct arena story, event;        /* freed at the end of the story, and of each event */
+    struct arena scenario, event;     /* freed at the end of the scenario, and of each event */
     const struct worker_hello *hello; /* without the changes of releases */
 };
 
@@ -237,7 +237,7 @@ static struct troupe_bytes write_hello(struct world *w, const struct release *re
 static const struct worker_hello *read_hello(struct world *w, const struct release *release)
 {
     char why[WORKER_WHY_BYTES];
-    struct arena *arena = &w->processes->story;
+    struct arena *arena = &w->processes->scenario;
     struct worker_hello *hello = arena_alloc(arena, sizeof *hello);
     INVARIANT(hello != NULL);
     int rc = worker_hello_read(arena, write_hello(w, release), &invocation_callbacks, hello, why);
@@ -280,7 +280,7 @@ static struct process *start_process(struct run *run, bool extra, uint64_t in_ns
 {
     struct world *w = run->node->w;
     struct processes *ps = w->processes;
-    struct process *p = arena_calloc(&ps->story, 1, sizeof *p);
+    struct process *p = arena_calloc(&ps->scenario, 1, sizeof *p);
     INVARIANT(p != NULL);
     *p = (struct process){.next = ps->all, .run = run, .id = ++ps->last_id, .extra = extra};
     list_init(&p->asking);
@@ -289,7 +289,7 @@ static struct process *start_process(struct run *run, bool extra, uint64_t in_ns
     return p;
 }
 
-/* Returns the kind as the workers have it, or NULL if it runs in C in this story. */
+/* Returns the kind as the workers have it, or NULL if it runs in C in this scenario. */
 static const struct troupe_kind *in_worker(const struct world *w, struct troupe_bytes name)
 {
     if (!group_is_on(w, GROUP_WORKERS) ||
@@ -329,9 +329,10 @@ void processes_start(struct run *run, struct runtime_config *config)
     struct release release = releases_on_disk(w, run->node->index);
     run->meter_version = release.version;
     const struct worker_hello *hello = !has_releases(w) ? ps->hello : read_hello(w, &release);
-    const struct worker_hello **programs = arena_alloc(&ps->story, sizeof(struct worker_hello *));
+    const struct worker_hello **programs =
+        arena_alloc(&ps->scenario, sizeof(struct worker_hello *));
     const struct troupe_kind **kinds =
-        arena_calloc(&ps->story, config->kinds_n + hello->kinds_n, sizeof(struct troupe_kind *));
+        arena_calloc(&ps->scenario, config->kinds_n + hello->kinds_n, sizeof(struct troupe_kind *));
     INVARIANT(kinds != NULL && programs != NULL);
     for (size_t i = 0; i < config->kinds_n; i++) {
         kinds[i] = config->kinds[i];
@@ -646,7 +647,7 @@ static void something_happens(struct world *w, void *data)
     ps->has_erred = true;
 }
 
-/* ---- the story ---- */
+/* ---- the scenario ---- */
 
 void processes_open(struct world *w)
 {
@@ -654,7 +655,7 @@ void processes_open(struct world *w)
         return;
     struct processes *ps = w->processes = calloc(1, sizeof *ps);
     INVARIANT(ps != NULL);
-    arena_init(&ps->story, 16 << 10, 0);
+    arena_init(&ps->scenario, 16 << 10, 0);
     arena_init(&ps->event, 64 << 10, 0);
     list_init(&ps->pending);
     for (size_t i = 0; i < NODES_MAX; i++)
@@ -677,7 +678,7 @@ void processes_close(struct world *w)
         parcels_free(&ps->inboxes[i]);
     for (struct process *p = ps->all; p != NULL; p = p->next)
         parcels_free(&p->asking);
-    arena_close(&ps->story);
+    arena_close(&ps->scenario);
     arena_close(&ps->event);
     free(ps);
 }

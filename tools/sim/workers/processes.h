@@ -1,10 +1,10 @@
-/* Worker processes. In a story with GROUP_WORKERS, the simulator's own kinds run in scripted
+/* Worker processes. In a scenario with GROUP_WORKERS, the simulator's own kinds run in scripted
  * workers (script.h), and the nodes reach them by the real protocol and the real invocation code.
- * Gigbook's kinds stay in C, and so do slates in a story with GROUP_TRAPS.
+ * Gigbook's kinds stay in C, and so do slates in a scenario with GROUP_TRAPS.
  *
  * Each run of a node has up to PROCESSES_MAX workers, which this file starts and restarts as the
- * node's shell does. Until the story's quiet phase, workers are slow, answer late, twice, never or
- * wrongly, hang, die, stay away, and are reloaded.
+ * node's shell does. Until the scenario's quiet phase, workers are slow, answer late, twice, never
+ * or wrongly, hang, die, stay away, and are reloaded.
  *
  * With GROUP_TASKS, each run also has a task process (tasks/script.c), even if all kinds are in C.
  * GROUP_COMBINED adds another one (combined/tasks.c).

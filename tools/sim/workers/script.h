@@ -5,8 +5,8 @@
  * as a JSON string of hexadecimal digits, and a state as {"bytes": such a string}.
  *
  * A handler may run more than once, and for a call whose result the node drops. So it cannot fail
- * the story when it sees a broken promise. It calls script_complain, which puts the text into the
- * state; the story fails if that state is ever saved. */
+ * the scenario when it sees a broken promise. It calls script_complain, which puts the text into
+ * the state; the scenario fails if that state is ever saved. */
 #ifndef TROUPE_TOOLS_SIM_WORKERS_SCRIPT_H
 #define TROUPE_TOOLS_SIM_WORKERS_SCRIPT_H
 

@@ -55,7 +55,7 @@ void account_unpack(struct account_state *a, struct troupe_bytes saved);
 size_t account_saved_bytes(const struct account_state *a);
 void account_pack(const struct account_state *a, uint8_t *saved);
 
-/* Fails the story if the payer has not committed this payment. */
+/* Fails the scenario if the payer has not committed this payment. */
 void account_check_committed(const struct account_request *r);
 /* Returns whether the note may arrive after a later one, and counts the excuse if so. */
 bool account_may_reorder(const struct account_request *r);

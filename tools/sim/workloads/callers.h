@@ -24,7 +24,7 @@ struct caller_change {
     struct troupe_bytes reply;
 };
 
-/* A call, to the end of the story. */
+/* A call, to the end of the scenario. */
 struct caller_call {
     struct caller_call *next;    /* in the order in which they began */
     struct caller_call *earlier; /* of the same caller */
@@ -80,7 +80,7 @@ void callers_close(struct world *w);
 bool callers_are_resting(struct world *w);
 /* A partition goes to that node, and has not been given its new owner in w->owners yet. */
 void callers_moved(struct world *w, uint32_t pid, uint32_t to, bool claimed, bool loses);
-/* A story has failed, by what was seen of that entity (or NULL). */
+/* A scenario has failed, by what was seen of that entity (or NULL). */
 void callers_fail(struct world *w, const struct known *about, const char *format, ...)
     __attribute__((format(printf, 3, 4)));
 

@@ -27,12 +27,12 @@ struct teller {
     struct arena arena;
     uint64_t line;                          /* the next one of the trace */
     const struct caller_move *move;         /* the next one */
-    uint32_t owner;                         /* of the entity that the story is about */
+    uint32_t owner;                         /* of the entity that the scenario is about */
     const struct caller_call *row[ROW_END]; /* the last calls since the last event, as a ring */
     size_t row_n;
 };
 
-/* Seconds since the story began. */
+/* Seconds since the scenario began. */
 static double seconds(uint64_t ns)
 {
     return (double)(ns - WORLD_BEGIN_NS) / 1e9;
@@ -169,7 +169,7 @@ static void print_move(struct teller *t, const struct caller_move *move)
                 move->from);
 }
 
-/* What has befallen the entity that the story is about, or the cluster, until then. */
+/* What has befallen the entity that the scenario is about, or the cluster, until then. */
 static void print_events(struct teller *t, uint64_t until_ns)
 {
     const struct known *about = t->w->callers->about;
@@ -234,7 +234,7 @@ void telling_print_line(const struct world *w, uint64_t seed, FILE *out)
             s->retries, s->crashes, s->pauses, s->claims, s->transfers);
 }
 
-static void print_story(const struct world *w, FILE *out)
+static void print_scenario(const struct world *w, FILE *out)
 {
     const struct known *about = w->callers->about;
     struct teller t = {.w = w, .out = out, .move = w->callers->moves, .owner = NODES_MAX};
@@ -260,7 +260,7 @@ static void print_story(const struct world *w, FILE *out)
 void telling_print(const struct world *w, uint64_t seed, char **argv, FILE *out)
 {
     if (w->failed)
-        print_story(w, out);
+        print_scenario(w, out);
     else
         fputs("  It went well when it was told again: some kind goes by something else than its "
               "events,\n  such as a clock, random numbers or variables of its own. See "

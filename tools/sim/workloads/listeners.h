@@ -1,4 +1,4 @@
-/* Entities that subscribe to a topic, in stories with workers and topics.
+/* Entities that subscribe to a topic, in scenarios with workers and topics.
  *
  * A client puts numbers on one post, and keeps a few listeners in memory, which subscribe to the
  * post's topic when they start. Each listener checks that the events come in their order, and that

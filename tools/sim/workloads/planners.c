@@ -151,7 +151,7 @@ static void next_order(struct world *w, void *data)
     struct planners *p = w->planners;
     if (p->rest || c->busy)
         return;
-    uint64_t due_ms_max = w->seconds * UINT64_C(1000) / 3; /* the story waits for it */
+    uint64_t due_ms_max = w->seconds * UINT64_C(1000) / 3; /* the scenario waits for it */
     c->busy = true;
     c->era = era_draw(w);
     c->planner = dice_below(&w->dice, PLANNERS_N);

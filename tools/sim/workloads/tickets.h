@@ -1,4 +1,4 @@
-/* Deferred replies and questions, in stories with workers.
+/* Deferred replies and questions, in scenarios with workers.
  *
  * A client opens a ticket with a token, and retries with the same request id. The handler defers
  * its reply and sets a reminder. The reminder's handler asks a tally to add the token, and answers

@@ -344,7 +344,7 @@ static void read_view(struct caller_of_post *c)
     c->last = p->told[c->node];
 }
 
-/* ---- the story ---- */
+/* ---- the scenario ---- */
 
 static void begin(struct post *p, struct caller_of_post *c, uint32_t home,
                   void (*next)(struct caller_of_post *))

@@ -227,18 +227,18 @@ static void harm_changes_no_sum(void **state)
     }
 }
 
-#define STORY(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
+#define SCENARIO(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
 
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        STORY(an_order_takes_both),
-        STORY(an_order_that_cannot_be_takes_neither),
-        STORY(names_that_cannot_be_cancel_the_order),
-        STORY(an_order_outlives_a_long_outage),
-        STORY(an_order_does_not_wait_for_ever),
-        STORY(a_client_can_wait_for_the_end),
-        STORY(those_who_have_given_up_are_forgotten),
+        SCENARIO(an_order_takes_both),
+        SCENARIO(an_order_that_cannot_be_takes_neither),
+        SCENARIO(names_that_cannot_be_cancel_the_order),
+        SCENARIO(an_order_outlives_a_long_outage),
+        SCENARIO(an_order_does_not_wait_for_ever),
+        SCENARIO(a_client_can_wait_for_the_end),
+        SCENARIO(those_who_have_given_up_are_forgotten),
         cmocka_unit_test(harm_changes_no_sum),
     };
     return cmocka_run_group_tests_name("saga", tests, NULL, NULL);

@@ -245,7 +245,7 @@ static void change_clock(void)
     assert_int_equal(read_stored(), 0);
 }
 
-static void tell_story(uint64_t seed)
+static void tell_scenario(uint64_t seed)
 {
     static const uint32_t row_bytes[] = {1, 100, ROW_BYTES};
     static struct call calls[CALLS];
@@ -287,7 +287,7 @@ static void tell_story(uint64_t seed)
 static void every_retry_gets_what_is_promised(void **state)
 {
     for (uint64_t seed = 0; seed < 12; seed++) {
-        tell_story(seed);
+        tell_scenario(seed);
         close_fixture(state);
         open_fixture(state);
     }

@@ -47,7 +47,7 @@ struct sender {
     bool acks, learns, once;
 };
 
-struct story {
+struct scenario {
     struct dice dice;
     struct dedup *d;
     uint64_t true_ms;
@@ -64,25 +64,25 @@ struct story {
     uint64_t silent; /* were executed, of clients that ack nothing */
 };
 
-static struct dedup_time node_time(const struct story *s)
+static struct dedup_time node_time(const struct scenario *s)
 {
     return (struct dedup_time){.now_ms = (uint64_t)((int64_t)s->true_ms + s->node_ms),
                                .window_ms = DEDUP_WINDOW_MS};
 }
 
-static bool chance(struct story *s, uint64_t percent)
+static bool chance(struct scenario *s, uint64_t percent)
 {
     return dice_below(&s->dice, 100) < percent;
 }
 
-static int64_t draw_clock(struct story *s)
+static int64_t draw_clock(struct scenario *s)
 {
     static const int64_t off[] = {0,      1,       -1,        90,       -90,    3000,
                                   -20000, 1200000, -86400000, 86400000, 400000, -700000};
     return off[dice_below(&s->dice, sizeof off / sizeof off[0])];
 }
 
-static void sender_begin(struct story *s, struct sender *c)
+static void sender_begin(struct scenario *s, struct sender *c)
 {
     *c = (struct sender){.id = dice_throw(&s->dice) | 1,
                          .clock_ms = draw_clock(s),
@@ -93,7 +93,7 @@ static void sender_begin(struct story *s, struct sender *c)
 }
 
 /* Below it everything has been answered. */
-static uint64_t acked(const struct story *s, const struct sender *c, uint64_t sequence)
+static uint64_t acked(const struct scenario *s, const struct sender *c, uint64_t sequence)
 {
     uint64_t lowest = sequence;
     for (size_t i = 0; i < 8; i++) {
@@ -104,7 +104,7 @@ static uint64_t acked(const struct story *s, const struct sender *c, uint64_t se
 }
 
 /* Nothing has had to be forgotten before its time. */
-static bool fits(const struct story *s)
+static bool fits(const struct scenario *s)
 {
     uint64_t bytes = 0;
     for (uint32_t i = s->executions_n; i-- > 0;) {
@@ -116,7 +116,7 @@ static bool fits(const struct story *s)
 }
 
 /* Its client has said that it does not wait for it any more. */
-static bool is_acked(const struct story *s, const struct call *call)
+static bool is_acked(const struct scenario *s, const struct call *call)
 {
     for (const struct call *c = call + 1; c < s->calls + s->calls_n; c++) {
         if (c->client == call->client && c->acked > call->sequence)
@@ -126,7 +126,7 @@ static bool is_acked(const struct story *s, const struct call *call)
 }
 
 /* What is promised to an attempt of which the entity must know all. */
-static void check_promise(struct story *s, const struct call *call, enum dedup_verdict verdict)
+static void check_promise(struct scenario *s, const struct call *call, enum dedup_verdict verdict)
 {
     bool executed = call->executed_ms != 0;
     uint64_t since_ms = s->true_ms - (executed ? call->executed_ms : call->drawn_ms);
@@ -137,8 +137,8 @@ static void check_promise(struct story *s, const struct call *call, enum dedup_v
     assert_int_equal(verdict, executed ? DEDUP_DONE : DEDUP_NEW);
 }
 
-static void check_silent(const struct story *s, const struct call *call, enum dedup_verdict verdict,
-                         const struct dedup_found *found)
+static void check_silent(const struct scenario *s, const struct call *call,
+                         enum dedup_verdict verdict, const struct dedup_found *found)
 {
     if (call->acked != 0 || s->wild || !fits(s))
         return;
@@ -150,7 +150,7 @@ static void check_silent(const struct story *s, const struct call *call, enum de
 }
 
 /* What the node does with an attempt. */
-static enum dedup_verdict arrives(struct story *s, struct call *call, struct dedup_found *found)
+static enum dedup_verdict arrives(struct scenario *s, struct call *call, struct dedup_found *found)
 {
     struct dedup_id id = {call->client, call->sequence, call->acked};
     struct dedup_time time = node_time(s);
@@ -182,13 +182,13 @@ static enum dedup_verdict arrives(struct story *s, struct call *call, struct ded
     return verdict;
 }
 
-static bool is_right(const struct story *s, const struct sender *c)
+static bool is_right(const struct scenario *s, const struct sender *c)
 {
     return !s->wild && c->clock_ms >= -100 && c->clock_ms <= 100;
 }
 
 /* An attempt goes on its way; in the place of one that arrives now. */
-static void delay(struct story *s, uint32_t call)
+static void delay(struct scenario *s, uint32_t call)
 {
     struct dedup_found found;
     uint32_t *place = &s->late[dice_below(&s->dice, LATE)], old = *place;
@@ -199,7 +199,7 @@ static void delay(struct story *s, uint32_t call)
     arrives(s, &s->calls[old], &found);
 }
 
-static struct call *draw(struct story *s, struct sender *c)
+static struct call *draw(struct scenario *s, struct sender *c)
 {
     uint64_t ms = (uint64_t)((int64_t)s->true_ms + c->clock_ms);
     uint64_t sequence = ms << RPC_SEQUENCE_COUNTER_BITS;
@@ -215,7 +215,7 @@ static struct call *draw(struct story *s, struct sender *c)
 }
 
 /* It was refused, and this was its only attempt: a new id, as libtroupe makes it. */
-static void learn(struct story *s, struct sender *c, const struct dedup_found *found)
+static void learn(struct scenario *s, struct sender *c, const struct dedup_found *found)
 {
     uint64_t from_ms = found->from >> RPC_SEQUENCE_COUNTER_BITS;
     if (c->last > found->from) {
@@ -228,7 +228,7 @@ static void learn(struct story *s, struct sender *c, const struct dedup_found *f
     assert_int_equal(arrives(s, draw(s, c), &(struct dedup_found){0}), DEDUP_NEW);
 }
 
-static void new_call(struct story *s)
+static void new_call(struct scenario *s)
 {
     struct sender *c = &s->senders[dice_below(&s->dice, s->busy)];
     struct call *call = draw(s, c);
@@ -260,7 +260,7 @@ static void new_call(struct story *s)
 }
 
 /* One of the last calls again. */
-static void retry(struct story *s)
+static void retry(struct scenario *s)
 {
     struct dedup_found found;
     uint64_t back = dice_below(&s->dice, chance(s, 80) ? 20 : 2000) + 1;
@@ -272,7 +272,7 @@ static void retry(struct story *s)
 }
 
 /* To another node, whose clock may be another one. */
-static void moves(struct story *s)
+static void moves(struct scenario *s)
 {
     struct arena arena;
     arena_init(&arena, 0, 0);
@@ -285,7 +285,7 @@ static void moves(struct story *s)
     arena_close(&arena);
 }
 
-static void tell(struct story *s, uint64_t seed)
+static void tell(struct scenario *s, uint64_t seed)
 {
     s->dice = dice_new(seed);
     s->true_ms = UINT64_C(1800000000000);
@@ -326,7 +326,7 @@ static void tell(struct story *s, uint64_t seed)
 static void executes_nothing_twice_and_refuses_nobody(void **state)
 {
     (void)state;
-    static struct story s;
+    static struct scenario s;
     for (uint64_t seed = 1; seed <= SEEDS; seed++) {
         memset(&s, 0, sizeof s);
         tell(&s, seed);

@@ -9,7 +9,7 @@ static struct node_all node_all;
 static struct node_parts *const parts = &node_all.parts;
 static struct handoffs handoffs;
 
-static int open_story(void **state)
+static int open_scenario(void **state)
 {
     (void)state;
     node_all_open_serving(&node_all, true);
@@ -31,7 +31,7 @@ static int open_story(void **state)
     return 0;
 }
 
-static int close_story(void **state)
+static int close_scenario(void **state)
 {
     (void)state;
     handoff_close(&handoffs);
@@ -39,6 +39,6 @@ static int close_story(void **state)
     return 0;
 }
 
-#define STORY(name) cmocka_unit_test_setup_teardown(name, open_story, close_story)
+#define SCENARIO(name) cmocka_unit_test_setup_teardown(name, open_scenario, close_scenario)
 
 #endif

@@ -258,7 +258,7 @@ static int open_taking(void **state)
 {
     n2_says = TROUPE_OK;
     token = 0;
-    open_story(state);
+    open_scenario(state);
     struct node_info *n2 = members_node(&parts->members, node_parts_neighbour(parts, "n2"));
     n2->row_active = true;
     n2->row_generation = 1;
@@ -415,7 +415,7 @@ static void a_node_that_lacks_a_kind_takes_nothing(void **state)
     assert_int_equal(take(1, 0, 1), TROUPE_OK);
 }
 
-#define TAKING(name) cmocka_unit_test_setup_teardown(name, open_taking, close_story)
+#define TAKING(name) cmocka_unit_test_setup_teardown(name, open_taking, close_scenario)
 
 int main(void)
 {

@@ -26,7 +26,7 @@ static void set_note(void)
 
 static int open_batch(void **state)
 {
-    open_story(state);
+    open_scenario(state);
     arena_init(&arena, 0, 0);
     n2 = node_parts_neighbour(parts, "n2");
     node_parts_build_ring(parts);
@@ -45,7 +45,7 @@ static int open_batch(void **state)
 static int close_batch(void **state)
 {
     arena_close(&arena);
-    return close_story(state);
+    return close_scenario(state);
 }
 
 /* The next message to n2, which must be of that method. */

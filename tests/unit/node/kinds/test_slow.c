@@ -13,7 +13,7 @@
 static const struct troupe_method methods[] = {{.name = "book"}};
 static const struct troupe_kind venue = {.name = "venue", .methods = methods, .methods_n = 1};
 
-struct story {
+struct scenario {
     struct node_parts p;
     struct kind kind;
     struct kinds kinds;
@@ -26,9 +26,9 @@ struct story {
 };
 
 /* A call to venue/42 has come. */
-static void begin(struct story *s)
+static void begin(struct scenario *s)
 {
-    *s = (struct story){.kind.def = &venue, .call.id = troupe_bytes("42", 2)};
+    *s = (struct scenario){.kind.def = &venue, .call.id = troupe_bytes("42", 2)};
     node_parts_open_lower(&s->p);
     s->p.self.config.slow_call_ms = 100;
     s->kinds = (struct kinds){.all = &s->kind, .n = 1, .self = &s->p.self, .fx = &s->p.fx};
@@ -39,14 +39,14 @@ static void begin(struct story *s)
     s->came_ns = s->p.fx.now.mono_ns;
 }
 
-static void run_after(struct story *s, uint64_t ms)
+static void run_after(struct scenario *s, uint64_t ms)
 {
     node_parts_pass(&s->p, ms);
     s->m.ran_at = message_ticks(s->p.fx.now.mono_ns);
 }
 
 /* Times are told in ticks, of about a millisecond. */
-static void assert_split(const struct story *s, uint64_t queue, uint64_t handler, uint64_t gate,
+static void assert_split(const struct scenario *s, uint64_t queue, uint64_t handler, uint64_t gate,
                          uint64_t commit)
 {
     const struct slow_call *w = &s->kinds.slow.worst;
@@ -59,7 +59,7 @@ static void assert_split(const struct story *s, uint64_t queue, uint64_t handler
 static void the_time_is_split(void **state)
 {
     (void)state;
-    struct story s;
+    struct scenario s;
     begin(&s);
     run_after(&s, 200);
     node_parts_pass(&s.p, 30); /* another commit is under way */
@@ -75,7 +75,7 @@ static void the_time_is_split(void **state)
 static void a_long_step_is_the_handlers(void **state)
 {
     (void)state;
-    struct story s;
+    struct scenario s;
     begin(&s);
     run_after(&s, 10);
     uint64_t began_ns = s.p.fx.now.mono_ns;
@@ -91,7 +91,7 @@ static void a_long_step_is_the_handlers(void **state)
 static void what_never_ran_has_waited(void **state)
 {
     (void)state;
-    struct story s;
+    struct scenario s;
     begin(&s);
     node_parts_pass(&s.p, 400);
     slow__note(&s.kinds, &s.r, s.came_ns);
@@ -109,7 +109,7 @@ static void what_never_ran_has_waited(void **state)
 static void other_nodes_tell_of_their_calls(void **state)
 {
     (void)state;
-    struct story s;
+    struct scenario s;
     begin(&s);
     s.m.elsewhere = true;
     node_parts_pass(&s.p, 400);
@@ -122,7 +122,7 @@ static void the_log_tells_of_the_slowest_in_a_while(void **state)
 {
     (void)state;
     static const uint64_t took_ms[] = {300, 1500, 200};
-    struct story s;
+    struct scenario s;
     begin(&s);
     node_parts_pass(&s.p, 150);
     slow__note(&s.kinds, &s.r, s.came_ns);

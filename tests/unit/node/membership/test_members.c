@@ -289,22 +289,22 @@ static void a_place_in_the_table_is_used_again_when_nothing_refers_to_it(void **
     assert_int_equal(nodes_find(&ps->members.nodes, troupe_bytes_of("m2")), 2);
 }
 
-#define STORY(name) cmocka_unit_test_teardown(name, close_all)
+#define SCENARIO(name) cmocka_unit_test_teardown(name, close_all)
 
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        STORY(a_node_joins_by_the_rows_of_the_store),
-        STORY(a_node_takes_partitions_only_after_reading_the_owners),
-        STORY(members_build_the_same_ring),
-        STORY(a_listed_node_that_is_silent_holds_nobody_up_for_long),
-        STORY(a_node_without_lease_is_out_of_the_ring_until_it_has_one),
-        STORY(a_node_that_lacks_a_kind_is_out_of_the_ring_until_it_has_it),
-        STORY(a_node_that_is_back_with_another_weight_changes_the_ring),
-        STORY(a_node_that_leaves_is_gone_for_the_others),
-        STORY(gossip_of_another_cluster_is_told_to_people),
-        STORY(without_addresses_a_node_is_a_cluster_by_itself),
-        STORY(a_place_in_the_table_is_used_again_when_nothing_refers_to_it),
+        SCENARIO(a_node_joins_by_the_rows_of_the_store),
+        SCENARIO(a_node_takes_partitions_only_after_reading_the_owners),
+        SCENARIO(members_build_the_same_ring),
+        SCENARIO(a_listed_node_that_is_silent_holds_nobody_up_for_long),
+        SCENARIO(a_node_without_lease_is_out_of_the_ring_until_it_has_one),
+        SCENARIO(a_node_that_lacks_a_kind_is_out_of_the_ring_until_it_has_it),
+        SCENARIO(a_node_that_is_back_with_another_weight_changes_the_ring),
+        SCENARIO(a_node_that_leaves_is_gone_for_the_others),
+        SCENARIO(gossip_of_another_cluster_is_told_to_people),
+        SCENARIO(without_addresses_a_node_is_a_cluster_by_itself),
+        SCENARIO(a_place_in_the_table_is_used_again_when_nothing_refers_to_it),
     };
     return cmocka_run_group_tests_name("members", tests, NULL, NULL);
 }

@@ -44,7 +44,7 @@ static const struct troupe_kind venue = {.name = "venue",
 static struct node_parts parts;
 static struct arena arena;
 
-static int open_story(void **state)
+static int open_scenario(void **state)
 {
     (void)state;
     node_parts_open(&parts, "n\"\\1", false, &venue);
@@ -52,7 +52,7 @@ static int open_story(void **state)
     return 0;
 }
 
-static int close_story(void **state)
+static int close_scenario(void **state)
 {
     (void)state;
     arena_close(&arena);
@@ -203,16 +203,16 @@ static void the_document_is_true(void **state)
     }
 }
 
-#define STORY(name) cmocka_unit_test_setup_teardown(name, open_story, close_story)
+#define SCENARIO(name) cmocka_unit_test_setup_teardown(name, open_scenario, close_scenario)
 
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        STORY(figures_become_lines),
-        STORY(a_call_that_another_node_has_answered_does_not_count),
-        STORY(openmetrics_names_counters_without_total_and_ends),
-        STORY(promtool_finds_nothing_to_say),
-        STORY(the_document_is_true),
+        SCENARIO(figures_become_lines),
+        SCENARIO(a_call_that_another_node_has_answered_does_not_count),
+        SCENARIO(openmetrics_names_counters_without_total_and_ends),
+        SCENARIO(promtool_finds_nothing_to_say),
+        SCENARIO(the_document_is_true),
     };
     return cmocka_run_group_tests_name("metrics", tests, NULL, NULL);
 }

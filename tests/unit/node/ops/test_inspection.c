@@ -51,7 +51,7 @@ static size_t read_log(void *data, uint64_t after, uint8_t level, size_t max, st
 
 static const struct outside outside = {.figures = read_figures, .log = read_log};
 
-static int open_story(void **state)
+static int open_scenario(void **state)
 {
     (void)state;
     node_all_open_serving(&node_all, false);
@@ -88,7 +88,7 @@ static int open_story(void **state)
     return 0;
 }
 
-static int close_story(void **state)
+static int close_scenario(void **state)
 {
     (void)state;
     arena_close(&arena);
@@ -535,27 +535,27 @@ static void the_end_of_a_certificate_is_told(void **state)
     expect_troubles("{cause=\"drained\"}", "drained by an operator");
 }
 
-#define STORY(name) cmocka_unit_test_setup_teardown(name, open_story, close_story)
+#define SCENARIO(name) cmocka_unit_test_setup_teardown(name, open_scenario, close_scenario)
 
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        STORY(each_second_is_a_point_and_each_ten_one_more),
-        STORY(a_call_right_after_a_point_is_no_rush),
-        STORY(a_node_that_was_suspended_has_a_gap),
-        STORY(a_restart_leaves_a_gap_and_wipes_nothing),
-        STORY(lines_and_kinds_are_found_by_their_names),
-        STORY(a_point_that_is_no_number_becomes_a_gap),
-        STORY(a_damaged_history_does_no_harm),
-        STORY(costs_are_counted_while_somebody_asks),
-        STORY(an_entity_is_looked_at_saved_and_stopped),
-        STORY(lines_of_the_log_come_from_the_driver),
-        STORY(lines_that_never_reach_the_driver_count_as_lost),
-        STORY(a_kind_has_a_column_for_each_minute),
-        STORY(a_store_that_fails_is_one_cause),
-        STORY(troubles_name_their_kind_or_node),
-        STORY(a_lack_of_database_connections_is_told),
-        STORY(the_end_of_a_certificate_is_told),
+        SCENARIO(each_second_is_a_point_and_each_ten_one_more),
+        SCENARIO(a_call_right_after_a_point_is_no_rush),
+        SCENARIO(a_node_that_was_suspended_has_a_gap),
+        SCENARIO(a_restart_leaves_a_gap_and_wipes_nothing),
+        SCENARIO(lines_and_kinds_are_found_by_their_names),
+        SCENARIO(a_point_that_is_no_number_becomes_a_gap),
+        SCENARIO(a_damaged_history_does_no_harm),
+        SCENARIO(costs_are_counted_while_somebody_asks),
+        SCENARIO(an_entity_is_looked_at_saved_and_stopped),
+        SCENARIO(lines_of_the_log_come_from_the_driver),
+        SCENARIO(lines_that_never_reach_the_driver_count_as_lost),
+        SCENARIO(a_kind_has_a_column_for_each_minute),
+        SCENARIO(a_store_that_fails_is_one_cause),
+        SCENARIO(troubles_name_their_kind_or_node),
+        SCENARIO(a_lack_of_database_connections_is_told),
+        SCENARIO(the_end_of_a_certificate_is_told),
     };
     return cmocka_run_group_tests_name("inspection", tests, NULL, NULL);
 }

@@ -13,7 +13,7 @@ static struct reminders reminders;
 static struct transactions transactions;
 static struct ops ops;
 
-static int open_story(void **state)
+static int open_scenario(void **state)
 {
     (void)state;
     node_all_open_serving(&node_all, true);
@@ -46,7 +46,7 @@ static int open_story(void **state)
     return 0;
 }
 
-static int close_story(void **state)
+static int close_scenario(void **state)
 {
     (void)state;
     ops_close(&ops);
@@ -487,28 +487,28 @@ static void kinds_are_counted(void **state)
     assert_int_equal(all->kinds[0]->entities, 5);
 }
 
-#define STORY(name) cmocka_unit_test_setup_teardown(name, open_story, close_story)
+#define SCENARIO(name) cmocka_unit_test_setup_teardown(name, open_scenario, close_scenario)
 
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        STORY(the_status_tells_of_all_parts),
-        STORY(a_loss_is_told_for_a_day),
-        STORY(a_full_trail_is_told_for_some_seconds),
-        STORY(an_answer_is_kept_for_a_moment),
-        STORY(unknown_methods_and_too_many_calls_are_refused),
-        STORY(another_node_is_asked_with_the_callers_name),
-        STORY(what_acts_is_not_passed_on),
-        STORY(the_store_is_asked_for_what_only_it_knows),
-        STORY(an_answer_after_the_deadline_finds_nobody),
-        STORY(a_node_drains_when_the_store_has_written_it_down),
-        STORY(a_reload_is_passed_on),
-        STORY(a_reload_is_answered_by_its_own_outcome),
-        STORY(only_a_node_that_is_silent_everywhere_is_evicted),
-        STORY(a_node_that_died_just_now_is_watched),
-        STORY(methods_are_told_with_examples),
-        STORY(methods_of_strange_kinds_are_refused),
-        STORY(kinds_are_counted),
+        SCENARIO(the_status_tells_of_all_parts),
+        SCENARIO(a_loss_is_told_for_a_day),
+        SCENARIO(a_full_trail_is_told_for_some_seconds),
+        SCENARIO(an_answer_is_kept_for_a_moment),
+        SCENARIO(unknown_methods_and_too_many_calls_are_refused),
+        SCENARIO(another_node_is_asked_with_the_callers_name),
+        SCENARIO(what_acts_is_not_passed_on),
+        SCENARIO(the_store_is_asked_for_what_only_it_knows),
+        SCENARIO(an_answer_after_the_deadline_finds_nobody),
+        SCENARIO(a_node_drains_when_the_store_has_written_it_down),
+        SCENARIO(a_reload_is_passed_on),
+        SCENARIO(a_reload_is_answered_by_its_own_outcome),
+        SCENARIO(only_a_node_that_is_silent_everywhere_is_evicted),
+        SCENARIO(a_node_that_died_just_now_is_watched),
+        SCENARIO(methods_are_told_with_examples),
+        SCENARIO(methods_of_strange_kinds_are_refused),
+        SCENARIO(kinds_are_counted),
     };
     return cmocka_run_group_tests_name("ops", tests, NULL, NULL);
 }

@@ -1,5 +1,5 @@
 /* What a node may serve, on a store that is the test: it registers, renews, claims, is fenced,
- * reads the map, evicts. Each story answers what is asked, and looks at what follows. */
+ * reads the map, evicts. Each scenario answers what is asked, and looks at what follows. */
 #include "tests/unit/node/node_all.h"
 
 static struct node_all node_all;
@@ -26,7 +26,7 @@ static struct store_request *ask(enum store_op op)
     return node_parts_asked(parts, op);
 }
 
-static int close_story(void **state)
+static int close_scenario(void **state)
 {
     (void)state;
     node_all_close(&node_all);
@@ -624,37 +624,37 @@ static void a_promise_is_given_only_when_the_store_is_away(void **state)
     assert_int_equal(promise_asked(st, &p).status, TROUPE_NOT_FOUND);
 }
 
-#define STORY(name) cmocka_unit_test_teardown(name, close_story)
+#define SCENARIO(name) cmocka_unit_test_teardown(name, close_scenario)
 
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        STORY(a_node_registers_renews_and_claims),
-        STORY(a_claim_that_fails_is_sent_again),
-        STORY(a_name_that_is_renewed_is_taken),
-        STORY(a_renewal_number_that_goes_back_is_no_renewal),
-        STORY(a_run_that_has_ended_is_superseded),
-        STORY(silence_that_nobody_watched_does_not_free_a_name),
-        STORY(a_fenced_renewal_is_told),
-        STORY(a_fenced_partition_is_claimed_anew),
-        STORY(an_answer_of_a_server_that_was_succeeded_counts_for_nothing),
-        STORY(what_was_claimed_before_a_failover_is_claimed_again),
-        STORY(a_success_completes_the_timeline_of_a_failure),
-        STORY(who_has_a_partition_that_was_not_won_tells_the_map),
-        STORY(a_recheck_confirms_what_is_ours_and_drops_what_is_not),
-        STORY(a_recheck_drops_what_is_ours_by_another_epoch),
-        STORY(the_map_is_read_again_when_a_lost_claim_is_over),
-        STORY(a_map_from_before_the_recheck_ends_nothing),
-        STORY(a_waiting_claim_does_not_postpone_the_sweep),
-        STORY(a_failing_claim_does_not_block_the_sweep),
-        STORY(late_gossip_does_not_hide_a_free_partition_from_the_sweep),
-        STORY(locked_rows_block_only_their_own_partitions),
-        STORY(claims_grow_again_after_an_outage),
-        STORY(a_node_that_is_silent_for_its_ttl_is_evicted),
-        STORY(silence_while_the_store_is_away_does_not_count),
-        STORY(silence_from_before_a_failover_does_not_count),
-        STORY(a_node_that_may_not_know_us_is_given_longer),
-        STORY(a_promise_is_given_only_when_the_store_is_away),
+        SCENARIO(a_node_registers_renews_and_claims),
+        SCENARIO(a_claim_that_fails_is_sent_again),
+        SCENARIO(a_name_that_is_renewed_is_taken),
+        SCENARIO(a_renewal_number_that_goes_back_is_no_renewal),
+        SCENARIO(a_run_that_has_ended_is_superseded),
+        SCENARIO(silence_that_nobody_watched_does_not_free_a_name),
+        SCENARIO(a_fenced_renewal_is_told),
+        SCENARIO(a_fenced_partition_is_claimed_anew),
+        SCENARIO(an_answer_of_a_server_that_was_succeeded_counts_for_nothing),
+        SCENARIO(what_was_claimed_before_a_failover_is_claimed_again),
+        SCENARIO(a_success_completes_the_timeline_of_a_failure),
+        SCENARIO(who_has_a_partition_that_was_not_won_tells_the_map),
+        SCENARIO(a_recheck_confirms_what_is_ours_and_drops_what_is_not),
+        SCENARIO(a_recheck_drops_what_is_ours_by_another_epoch),
+        SCENARIO(the_map_is_read_again_when_a_lost_claim_is_over),
+        SCENARIO(a_map_from_before_the_recheck_ends_nothing),
+        SCENARIO(a_waiting_claim_does_not_postpone_the_sweep),
+        SCENARIO(a_failing_claim_does_not_block_the_sweep),
+        SCENARIO(late_gossip_does_not_hide_a_free_partition_from_the_sweep),
+        SCENARIO(locked_rows_block_only_their_own_partitions),
+        SCENARIO(claims_grow_again_after_an_outage),
+        SCENARIO(a_node_that_is_silent_for_its_ttl_is_evicted),
+        SCENARIO(silence_while_the_store_is_away_does_not_count),
+        SCENARIO(silence_from_before_a_failover_does_not_count),
+        SCENARIO(a_node_that_may_not_know_us_is_given_longer),
+        SCENARIO(a_promise_is_given_only_when_the_store_is_away),
     };
     return cmocka_run_group_tests_name("standing", tests, NULL, NULL);
 }

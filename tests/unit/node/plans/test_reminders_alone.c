@@ -1,5 +1,5 @@
 /* Entities wake at the times that the store tells. The test is the store, and the entities are
- * notes that are not in memory. tests/sim/entities/test_reminders.c tells stories of whole
+ * notes that are not in memory. tests/sim/entities/test_reminders.c tells scenarios of whole
  * nodes. */
 #include "node/plans/reminders.h"
 

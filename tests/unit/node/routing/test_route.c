@@ -20,7 +20,7 @@ static const struct system_kind one = {.name = "$one", .call = answer_own},
                                 two = {.name = "$two", .call = answer_own},
                                 spare = {.name = "$spare", .call = answer_own};
 
-static int open_story(void **state)
+static int open_scenario(void **state)
 {
     (void)state;
     node_all_open_serving(&node_all, true);
@@ -47,7 +47,7 @@ static int open_story(void **state)
     return 0;
 }
 
-static int close_story(void **state)
+static int close_scenario(void **state)
 {
     (void)state;
     route_close(&router);
@@ -487,31 +487,31 @@ static void a_node_of_another_protocol_is_refused(void **state)
     assert_null(node_parts_asked(parts, STORE_LOAD));
 }
 
-#define STORY(name) cmocka_unit_test_setup_teardown(name, open_story, close_story)
+#define SCENARIO(name) cmocka_unit_test_setup_teardown(name, open_scenario, close_scenario)
 
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        STORY(a_call_for_our_partition_runs_here),
-        STORY(a_call_for_another_nodes_partition_goes_there),
-        STORY(calls_of_one_request_for_one_node_go_together),
-        STORY(requests_of_one_turn_stay_independent),
-        STORY(an_earlier_batch_is_not_filled_up),
-        STORY(what_was_not_sent_is_sent_again),
-        STORY(a_letter_that_has_gone_far_rests_before_it_goes_on),
-        STORY(what_may_have_run_is_sent_again_only_with_a_request_id),
-        STORY(whoever_waits_for_another_try_hears_of_the_first_one),
-        STORY(a_call_waits_while_its_partition_is_on_its_way_here),
-        STORY(an_owner_is_learned_if_it_can_be_one),
-        STORY(a_letter_does_not_wait_for_ever),
-        STORY(a_letter_does_not_overtake_a_retry_round),
-        STORY(a_stopping_node_forwards_other_nodes_casts_for_a_while),
-        STORY(a_call_waits_until_its_partition_is_ours),
-        STORY(a_call_that_waits_is_refused_at_its_deadline),
-        STORY(what_cannot_be_is_refused_at_once),
-        STORY(kinds_of_the_nodes_own_answer_by_themselves),
-        STORY(a_node_of_another_cluster_is_refused),
-        STORY(a_node_of_another_protocol_is_refused),
+        SCENARIO(a_call_for_our_partition_runs_here),
+        SCENARIO(a_call_for_another_nodes_partition_goes_there),
+        SCENARIO(calls_of_one_request_for_one_node_go_together),
+        SCENARIO(requests_of_one_turn_stay_independent),
+        SCENARIO(an_earlier_batch_is_not_filled_up),
+        SCENARIO(what_was_not_sent_is_sent_again),
+        SCENARIO(a_letter_that_has_gone_far_rests_before_it_goes_on),
+        SCENARIO(what_may_have_run_is_sent_again_only_with_a_request_id),
+        SCENARIO(whoever_waits_for_another_try_hears_of_the_first_one),
+        SCENARIO(a_call_waits_while_its_partition_is_on_its_way_here),
+        SCENARIO(an_owner_is_learned_if_it_can_be_one),
+        SCENARIO(a_letter_does_not_wait_for_ever),
+        SCENARIO(a_letter_does_not_overtake_a_retry_round),
+        SCENARIO(a_stopping_node_forwards_other_nodes_casts_for_a_while),
+        SCENARIO(a_call_waits_until_its_partition_is_ours),
+        SCENARIO(a_call_that_waits_is_refused_at_its_deadline),
+        SCENARIO(what_cannot_be_is_refused_at_once),
+        SCENARIO(kinds_of_the_nodes_own_answer_by_themselves),
+        SCENARIO(a_node_of_another_cluster_is_refused),
+        SCENARIO(a_node_of_another_protocol_is_refused),
     };
     return cmocka_run_group_tests_name("route", tests, NULL, NULL);
 }

@@ -21,7 +21,7 @@ static const struct ownership_entry *entry(void)
     return &rt->ownership.entries[PID];
 }
 
-static int open_story(void **state)
+static int open_scenario(void **state)
 {
     char errmsg[STORE_ERRMSG_BYTES];
     const struct runtime_config config = {.name = "n1",
@@ -44,7 +44,7 @@ static int open_story(void **state)
     return members_begin(&rt->members);
 }
 
-static int close_story(void **state)
+static int close_scenario(void **state)
 {
     (void)state;
     runtime_close(rt);
@@ -143,18 +143,18 @@ static void a_failover_ends_a_look_at_the_map(void **state)
     assert_false(ownership_part_is_rechecking(&rt->ownership_part));
 }
 
-#define STORY(name) cmocka_unit_test_setup_teardown(name, open_story, close_story)
+#define SCENARIO(name) cmocka_unit_test_setup_teardown(name, open_scenario, close_scenario)
 
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        STORY(a_batch_ends_with_its_giver),
-        STORY(a_batch_ends_with_the_run_that_gives_it),
-        STORY(a_batch_ends_when_somebody_else_has_the_partition),
-        STORY(a_claim_in_doubt_puts_what_has_come_in_doubt),
-        STORY(a_confirmed_partition_runs_again),
-        STORY(a_node_serves_again_when_its_lease_stands_too),
-        STORY(a_failover_ends_a_look_at_the_map),
+        SCENARIO(a_batch_ends_with_its_giver),
+        SCENARIO(a_batch_ends_with_the_run_that_gives_it),
+        SCENARIO(a_batch_ends_when_somebody_else_has_the_partition),
+        SCENARIO(a_claim_in_doubt_puts_what_has_come_in_doubt),
+        SCENARIO(a_confirmed_partition_runs_again),
+        SCENARIO(a_node_serves_again_when_its_lease_stands_too),
+        SCENARIO(a_failover_ends_a_look_at_the_map),
     };
     return cmocka_run_group_tests_name("upcalls", tests, NULL, NULL);
 }

@@ -15,7 +15,7 @@ static struct topics *const topics = &node_all.topics;
 static struct arena arena;
 static uint32_t n2;
 
-static inline int open_story(void **state)
+static inline int open_scenario(void **state)
 {
     (void)state;
     node_all_open_serving(&node_all, true);
@@ -24,7 +24,7 @@ static inline int open_story(void **state)
     return 0;
 }
 
-static inline int close_story(void **state)
+static inline int close_scenario(void **state)
 {
     (void)state;
     node_all_close(&node_all);
@@ -32,7 +32,7 @@ static inline int close_story(void **state)
     return 0;
 }
 
-#define STORY(name) cmocka_unit_test_setup_teardown(name, open_story, close_story)
+#define SCENARIO(name) cmocka_unit_test_setup_teardown(name, open_scenario, close_scenario)
 
 static inline uint32_t pid_of(const char *topic)
 {

@@ -413,20 +413,20 @@ static void an_answer_that_comes_too_early_ends_the_session(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        STORY(polls_are_bounded),
-        STORY(another_node_follows),
-        STORY(a_listener_hears_that_a_topic_moves),
-        STORY(who_does_not_ask_any_more_is_forgotten),
-        STORY(only_the_last_batch_says_where_a_topic_stands),
-        STORY(a_view_that_was_asked_for_in_an_earlier_epoch_is_not_taken),
-        STORY(what_does_not_follow_is_not_taken),
-        STORY(a_former_owner_that_is_behind_sets_nothing_back),
-        STORY(an_owner_that_is_behind_is_followed),
-        STORY(a_copy_is_told_while_it_is_known_to_be_right),
-        STORY(a_copy_ends_when_its_owner_changes),
-        STORY(a_lost_event_is_a_gap),
-        STORY(an_answer_that_comes_too_early_ends_the_session),
-        STORY(a_topic_costs_little),
+        SCENARIO(polls_are_bounded),
+        SCENARIO(another_node_follows),
+        SCENARIO(a_listener_hears_that_a_topic_moves),
+        SCENARIO(who_does_not_ask_any_more_is_forgotten),
+        SCENARIO(only_the_last_batch_says_where_a_topic_stands),
+        SCENARIO(a_view_that_was_asked_for_in_an_earlier_epoch_is_not_taken),
+        SCENARIO(what_does_not_follow_is_not_taken),
+        SCENARIO(a_former_owner_that_is_behind_sets_nothing_back),
+        SCENARIO(an_owner_that_is_behind_is_followed),
+        SCENARIO(a_copy_is_told_while_it_is_known_to_be_right),
+        SCENARIO(a_copy_ends_when_its_owner_changes),
+        SCENARIO(a_lost_event_is_a_gap),
+        SCENARIO(an_answer_that_comes_too_early_ends_the_session),
+        SCENARIO(a_topic_costs_little),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -217,7 +217,7 @@ static void a_call_outlives_its_node(void **state)
 
 /* ---- figures ---- */
 
-static void the_same_seed_tells_the_same_story(void **state)
+static void the_same_seed_tells_the_same_scenario(void **state)
 {
     uint64_t ends[3];
     for (uint64_t i = 0; i < 3; i++) {
@@ -273,7 +273,7 @@ int main(void)
         SEEN(calls_are_refused),
         SEEN(commits_fail_and_take_long),
         SEEN(a_call_outlives_its_node),
-        cmocka_unit_test(the_same_seed_tells_the_same_story),
+        cmocka_unit_test(the_same_seed_tells_the_same_scenario),
         SEEN(many_calls_are_quick),
     };
     return cmocka_run_group_tests_name("kit", tests, NULL, NULL);

@@ -102,7 +102,7 @@ static void the_clock_can_be_set(void **state)
     char uid[2][STORE_UID_BYTES + 1];
     uint64_t now = 1000000000;
     (void)state;
-    for (int i = 0; i < 2; i++) { /* the same story twice, down to the uid */
+    for (int i = 0; i < 2; i++) { /* the same scenario twice, down to the uid */
         open_both(&s, &t, "memory:clock");
         store_memory_set_clock(t.store, test_clock, &now);
         assert_int_equal(contract_register(&s, &q, "a", 1), 0);

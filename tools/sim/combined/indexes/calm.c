@@ -64,7 +64,7 @@ static void build(struct world *w)
         while (!w->failed && n->run != NULL && n->run->stopping && w->now_ns < end_ns)
             pass(w, LOOK_MS);
     }
-    story_wait_for_calm(w);
+    scenario_wait_for_calm(w);
     for (uint32_t n = 0; !w->failed && !is_built(w); n++) {
         if (w->now_ns >= end_ns)
             world_fail(w, "%d s after the last deploy, the members' indexes are not built",

@@ -235,7 +235,7 @@ void combined__check_index_rows(struct world *w, bool failed_over)
         log.u.index_changes.seen = x->cursor;
     disk_run(w, &log);
     INVARIANT(log.error == 0);
-    x->cursor = arena_copy(&w->combined->story, log.u.index_changes.now);
+    x->cursor = arena_copy(&w->combined->scenario, log.u.index_changes.now);
     for (enum member_index i = 0; i < MEMBER_INDEXES; i++)
         check_index(w, i, &log.u.index_changes);
 }

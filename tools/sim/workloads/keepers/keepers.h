@@ -38,7 +38,7 @@ void keepers_retire(struct world *w, const struct store_key *key);
 void keepers_note_failed_handler(const struct script_call *c);
 /* Forgets what a failover of the store has just lost. */
 void keepers_fail_over(struct world *w);
-/* Ends the story, after the last fault. */
+/* Ends the scenario, after the last fault. */
 void keepers_settle(struct world *w);
 
 #endif

@@ -7,7 +7,7 @@
 #include "tools/sim/workloads/keepers/keepers_impl.h"
 
 enum {
-    THINK_MS_MIN = 800, /* between two transactions at most, in the busiest of stories */
+    THINK_MS_MIN = 800, /* between two transactions at most, in the busiest of scenarios */
     OPEN_MS_MAX = 600,
     ROLLBACK_PER_MILLE = 100,
     UPKEEP_MS_MAX = 30000,

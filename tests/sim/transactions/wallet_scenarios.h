@@ -1,18 +1,18 @@
-/* Helpers for stories of three wallets (wallet.h): ann, bob and cat, each with a saved balance of
+/* Helpers for scenarios of three wallets (wallet.h): ann, bob and cat, each with a saved balance of
  * 100. */
-#ifndef TROUPE_TESTS_SIM_TRANSACTIONS_WALLET_STORIES_H
-#define TROUPE_TESTS_SIM_TRANSACTIONS_WALLET_STORIES_H
+#ifndef TROUPE_TESTS_SIM_TRANSACTIONS_WALLET_SCENARIOS_H
+#define TROUPE_TESTS_SIM_TRANSACTIONS_WALLET_SCENARIOS_H
 
 #include "proto/transaction.h"
 #include "tests/sim/transactions/wallet.h"
 
-#define STORIES_KINDS &wallet_kind
-#include "tests/sim/fixtures/stories.h"
+#define SCENARIOS_KINDS &wallet_kind
+#include "tests/sim/fixtures/scenarios.h"
 
 enum { CALL_MS = 20000, ID_BYTES = 16 };
 
 static char ann[ID_BYTES], bob[ID_BYTES], cat[ID_BYTES];
-static struct arena arena; /* for the texts of one story */
+static struct arena arena; /* for the texts of one scenario */
 static uint64_t last_sequence;
 static uint32_t commits_n, saves_n; /* requests to the store */
 
@@ -185,7 +185,7 @@ static inline void restart_from_store(void)
     start_node(0);
 }
 
-/* ---- stories ---- */
+/* ---- scenarios ---- */
 
 static inline void count_requests(struct testcluster *tc, uint32_t n,
                                   const struct store_request *request,
@@ -227,17 +227,17 @@ static inline int open_wallets(void **state)
 {
     arena_init(&arena, 0, 0);
     last_sequence = 0;
-    return open_story(state);
+    return open_scenario(state);
 }
 
 static inline int close_wallets(void **state)
 {
-    close_story(state);
+    close_scenario(state);
     arena_close(&arena);
     return 0;
 }
 
-/* The story calls start_wallets itself. */
+/* The scenario calls start_wallets itself. */
 #define WALLETS(name) cmocka_unit_test_setup_teardown(name, open_wallets, close_wallets)
 
 static inline int open_on_nodes(void **state)
@@ -247,7 +247,7 @@ static inline int open_on_nodes(void **state)
     return 0;
 }
 
-/* The story begins with started wallets. */
+/* The scenario begins with started wallets. */
 #define ON_NODES(n, name)                                                                          \
     {                                                                                              \
 #name " on " #n, name, open_on_nodes, close_wallets, (void *)n                             \

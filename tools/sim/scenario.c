@@ -1,5 +1,5 @@
-/* One story: the nodes come up, for some minutes anything may go wrong, then nothing does any more,
- * and all must be well within 30 s. */
+/* One scenario: the nodes come up, for some minutes anything may go wrong, then nothing does any
+ * more, and all must be well within 30 s. */
 #include "tools/sim/combined/combined.h"
 #include "tools/sim/combined/history.h"
 #include "tools/sim/combined/indexes/indexes.h"
@@ -58,7 +58,7 @@ static uint64_t pauses_end_ns(const struct world *w)
     return end;
 }
 
-bool story_is_served(const struct world *w, uint32_t pid)
+bool scenario_is_served(const struct world *w, uint32_t pid)
 {
     const struct owner *owner = &w->owners[pid];
     const struct run *run = w->nodes[owner->node].run;
@@ -78,7 +78,7 @@ static bool is_watching_dead_holds(const struct world *w)
         recent |= run != NULL && w->now_ns < run->started_ns + DEAD_HOLD_S * WORLD_S;
     }
     for (uint32_t pid = 0; pid < PARTITIONS; pid++) {
-        if (story_is_served(w, pid))
+        if (scenario_is_served(w, pid))
             continue;
         if (!trails_died_holding(w, pid))
             return false;
@@ -100,7 +100,7 @@ static bool is_calm(struct world *w, char why[64])
     }
     for (uint32_t pid = 0; pid < PARTITIONS; pid++) {
         const struct owner *owner = &w->owners[pid];
-        if (story_is_served(w, pid))
+        if (scenario_is_served(w, pid))
             continue;
         snprintf(why, 64, "partition %u is not served (%s, run %" PRIu64 ")", pid,
                  w->nodes[owner->node].client, owner->run_number);
@@ -109,7 +109,7 @@ static bool is_calm(struct world *w, char why[64])
     return poison_is_healed(w, why);
 }
 
-void story_wait_for_calm(struct world *w)
+void scenario_wait_for_calm(struct world *w)
 {
     char why[64];
     uint64_t end = w->now_ns + CALM_S * WORLD_S;
@@ -133,7 +133,7 @@ void story_wait_for_calm(struct world *w)
 static void calm_down(struct world *w)
 {
     uint64_t begun = w->now_ns, end = begun + CALM_S * WORLD_S, acks;
-    story_wait_for_calm(w);
+    scenario_wait_for_calm(w);
     if (w->failed)
         return;
     clients_begin_anew(w);
@@ -148,11 +148,11 @@ static void calm_down(struct world *w)
                    w->stats.acks - acks, LOOK_SERVED_MS);
 }
 
-bool story_tell(struct world *w, const struct world_options *options)
+bool scenario_tell(struct world *w, const struct world_options *options)
 {
     world_open(w, options);
     if (w->no_faults) {
-        story_wait_for_calm(w);
+        scenario_wait_for_calm(w);
     } else {
         start_all(w);
         faults_open(w);
@@ -164,7 +164,7 @@ bool story_tell(struct world *w, const struct world_options *options)
     releases_end(w);
     world_run(w, pauses_end_ns(w) + 1);
     if (!w->failed && w->callers != NULL) {
-        story_wait_for_calm(w);
+        scenario_wait_for_calm(w);
         ending_tell(w);
         return !w->failed;
     }

@@ -13,7 +13,7 @@ And somebody signs up, as on the pages, and can book in no name but his own.
 What a client was told is what `troupe load --replies` wrote down; what is there is read through the
 nodes' ordinary methods.
 
-    story.py --build DIR --data DIR [--store URL] [--once]
+    scenario.py --build DIR --data DIR [--store URL] [--once]
 
 Exit code: 0 everything was as promised, 1 something was not.
 """
@@ -73,9 +73,9 @@ def line(entity, method, payload):
     return json.dumps({"entity": entity, "method": method, "payload": payload}, ensure_ascii=False)
 
 
-# ---- the story ----
+# ---- the scenario ----
 
-class Story:
+class Scenario:
     def __init__(self, args, calls):
         self.args, self.calls = args, calls
         places = calls.read_places(os.path.join(HERE, "data", "places.tsv"), None)
@@ -489,27 +489,27 @@ def main():
         signal.signal(number, interrupt)
     args = parse_arguments()
     calls = load_module("places_to_calls", os.path.join(HERE, "data", "places-to-calls"))
-    story = Story(args, calls)
+    scenario = Scenario(args, calls)
     code = 0
     told = False
     late = None
     try:
         try:
             say()
-            story.tell()
+            scenario.tell()
             told = True
             if args.once:
                 say()
                 say("All checks passed.")
             else:
-                story.stay()
+                scenario.stay()
         except Interrupted:
             code = 0 if told else 1
             say()
         finally:
             for number in (signal.SIGINT, signal.SIGTERM, signal.SIGHUP):
                 signal.signal(number, signal.SIG_IGN)
-            late = story.close()
+            late = scenario.close()
             if late is None:
                 say("The nodes have stopped; everything is persisted.")
         if late is not None:

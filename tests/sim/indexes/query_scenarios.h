@@ -1,10 +1,10 @@
 /* Test helpers for the kinds in shows.h. */
-#ifndef TROUPE_TESTS_SIM_INDEXES_QUERY_STORIES_H
-#define TROUPE_TESTS_SIM_INDEXES_QUERY_STORIES_H
+#ifndef TROUPE_TESTS_SIM_INDEXES_QUERY_SCENARIOS_H
+#define TROUPE_TESTS_SIM_INDEXES_QUERY_SCENARIOS_H
 
 #include "tests/sim/indexes/shows.h"
-#define STORIES_KINDS &show_kind, &sale_kind, &team_kind
-#include "tests/sim/fixtures/stories.h"
+#define SCENARIOS_KINDS &show_kind, &sale_kind, &team_kind
+#include "tests/sim/fixtures/scenarios.h"
 #include "tests/sim/indexes/query_client.h"
 
 #define BACKEND ((struct client){0})
