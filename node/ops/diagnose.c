@@ -161,11 +161,11 @@ static void diagnose_kinds(const struct ops *ops, const Troupe__Rpc__NodeStatus 
 static void diagnose_load(const struct ops *ops, struct troubles *list)
 {
     const struct runtime_config *c = &ops->self->config;
-    struct strain_sums sums = strain_sum(&ops->strain, c->slow_call_ms);
+    struct pressure_sums sums = pressure_sum(&ops->pressure, c->slow_call_ms);
     ops__tell_busy(ops, list);     /* first: others may follow from it */
     if (health_is_well(ops->view)) /* else they follow from that */
-        strain_judge(&sums, c->slow_commit_ms, c->slow_call_ms, list);
-    strain_judge_trail(&sums, list);
+        pressure_judge(&sums, c->slow_commit_ms, c->slow_call_ms, list);
+    pressure_judge_trail(&sums, list);
 }
 
 static void diagnose_entities(const Troupe__Rpc__NodeStatus *s, struct troubles *list)

@@ -117,7 +117,7 @@ void ops_tick(struct ops *ops)
     if (!h->on || has_point || now_ns - h->look.mono_ns < POINT_MS_MIN * NS_PER_MS)
         return;
     look(ops);
-    strain_note(&ops->strain, &h->look.stats);
+    pressure_note(&ops->pressure, &h->look.stats);
     advance(ops, &h->spans[0], second);
     advance(ops, &h->spans[1], second);
     ops__heat_tick(ops, second / 60);

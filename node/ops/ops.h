@@ -9,7 +9,7 @@
 
 #include "node/handoff/handoff.h"
 #include "node/ops/history.h"
-#include "node/ops/strain.h"
+#include "node/ops/pressure.h"
 #include "node/plans/reminders.h"
 #include "node/routing/routing.h"
 #include "node/transactions/transactions.h"
@@ -66,7 +66,7 @@ struct ops {
     bool reloads;       /* an operator wants it, and the driver has not been told yet */
     struct node_reload reload_wanted, reload_told; /* before and after the driver is told */
     struct history past;
-    struct strain strain;
+    struct pressure pressure;
     struct store_slot reap; /* see reap.c */
     uint64_t reaped_n;      /* entries */
 };

@@ -355,7 +355,7 @@ static void examine(struct ops *ops, const struct runtime_stats *stats,
                     Troupe__Rpc__NodeStatus *status, struct troubles *list)
 {
     struct arena *arena = list->arena;
-    struct strain_sums sums = strain_sum(&ops->strain, ops->self->config.slow_call_ms);
+    struct pressure_sums sums = pressure_sum(&ops->pressure, ops->self->config.slow_call_ms);
     fill(ops, stats, status);
     fill_cluster(ops, status);
     status->loop_lag_us = sums.loop_lag_us;

@@ -1,7 +1,7 @@
 /* The causes of trouble with a node, and a list of troubles. A cause has a name that alerts
  * stand on, a level, and says what to do and what not to do; a trouble adds a sentence with the
- * particulars. diagnose.c and strain.c find troubles; `$node status` and the metric troupe_trouble
- * tell them, and commands and pages only pass them on. */
+ * particulars. diagnose.c and pressure.c find troubles; `$node status` and the metric
+ * troupe_trouble tell them, and commands and pages only pass them on. */
 #ifndef TROUPE_NODE_TROUBLES_H
 #define TROUPE_NODE_TROUBLES_H
 

@@ -144,16 +144,16 @@ static void a_full_trail_is_told_for_some_seconds(void **state)
 {
     (void)state;
     struct runtime_stats stats = {0};
-    strain_note(&ops.strain, &stats);
+    pressure_note(&ops.pressure, &stats);
     stats.trail.full = 3;
-    for (int second = 1; second <= STRAIN_SECONDS + 1; second++) {
+    for (int second = 1; second <= PRESSURE_SECONDS + 1; second++) {
         struct arena arena;
         struct troubles list = {.arena = &arena};
         arena_init(&arena, 0, 0);
-        strain_note(&ops.strain, &stats);
-        struct strain_sums sums = strain_sum(&ops.strain, 0);
-        strain_judge_trail(&sums, &list);
-        assert_int_equal(list.n, second <= STRAIN_SECONDS ? 1 : 0);
+        pressure_note(&ops.pressure, &stats);
+        struct pressure_sums sums = pressure_sum(&ops.pressure, 0);
+        pressure_judge_trail(&sums, &list);
+        assert_int_equal(list.n, second <= PRESSURE_SECONDS ? 1 : 0);
         if (list.n == 1) {
             assert_int_equal(list.all[0].cause, CAUSE_TRAIL_FULL);
             assert_non_null(strstr(list.all[0].text, "3 changes in the last 10 s"));

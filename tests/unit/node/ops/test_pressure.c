@@ -7,13 +7,13 @@
 
 #include <cmocka.h>
 
-#include "node/ops/strain.h"
+#include "node/ops/pressure.h"
 
 /* Each second has as much of everything. */
-static struct strain_sums after(unsigned seconds, uint64_t commits, uint64_t commit_us,
-                                uint64_t calls, uint64_t slow, uint64_t lag_us)
+static struct pressure_sums after(unsigned seconds, uint64_t commits, uint64_t commit_us,
+                                  uint64_t calls, uint64_t slow, uint64_t lag_us)
 {
-    struct strain strain = {0};
+    struct pressure pressure = {0};
     for (unsigned i = 1; i <= seconds; i++) {
         struct runtime_stats stats = {.commits = i * commits,
                                       .commits_us = i * commits * commit_us,
@@ -25,15 +25,15 @@ static struct strain_sums after(unsigned seconds, uint64_t commits, uint64_t com
                                       .outside.no_memory = 3 * i,
                                       .outside.cpu_us = 250000 * (uint64_t)i,
                                       .outside.loop_lag_us = lag_us};
-        strain_note(&strain, &stats);
+        pressure_note(&pressure, &stats);
     }
-    return strain_sum(&strain, 100);
+    return pressure_sum(&pressure, 100);
 }
 
 static void only_the_last_seconds_count(void **state)
 {
     (void)state;
-    struct strain_sums sums = after(1, 5, 5000, 50, 5, 900000);
+    struct pressure_sums sums = after(1, 5, 5000, 50, 5, 900000);
     assert_int_equal(sums.commits + sums.calls, 0); /* there is nothing to compare with */
     sums = after(4, 5, 5000, 50, 5, 900);
     assert_int_equal(sums.commits, 15);
@@ -43,9 +43,9 @@ static void only_the_last_seconds_count(void **state)
     assert_int_equal(sums.rows_saved, 150);
     assert_int_equal(sums.calls, 500);
     assert_int_equal(sums.slow_calls, 50);
-    assert_int_equal(sums.refused[STRAIN_MEMORY], 10);
-    assert_int_equal(sums.refused[STRAIN_ENTITIES], 20);
-    assert_int_equal(sums.refused[STRAIN_RPC_MEMORY], 30);
+    assert_int_equal(sums.refused[PRESSURE_MEMORY], 10);
+    assert_int_equal(sums.refused[PRESSURE_ENTITIES], 20);
+    assert_int_equal(sums.refused[PRESSURE_RPC_MEMORY], 30);
     assert_int_equal(sums.loop_lag_us, 900);
     assert_int_equal(sums.late_seconds, 0);
     assert_int_equal(sums.cpu_percent, 25);
@@ -55,7 +55,7 @@ static void sentences_say_what_is_wrong(void **state)
 {
     (void)state;
     static const struct {
-        struct strain_sums sums;
+        struct pressure_sums sums;
         uint64_t slow_commit_ms, slow_call_ms;
         const char *part; /* of the one sentence; NULL: none */
     } cases[] = {
@@ -69,15 +69,15 @@ static void sentences_say_what_is_wrong(void **state)
         {{.calls = 1000, .slow_calls = 100}, 50, 100, "100 calls took longer than 100 ms"},
         {{.calls = 9, .slow_calls = 9}, 50, 100, NULL},
         {{.calls = 1000, .slow_calls = 100}, 50, 0, NULL},
-        {{.refused[STRAIN_MEMORY] = 1}, 0, 0, "raise memory-max"},
-        {{.refused[STRAIN_ENTITIES] = 1}, 0, 0, "raise entities-max"},
-        {{.refused[STRAIN_RPC_MEMORY] = 1}, 0, 0, "raise rpc-memory-max"},
+        {{.refused[PRESSURE_MEMORY] = 1}, 0, 0, "raise memory-max"},
+        {{.refused[PRESSURE_ENTITIES] = 1}, 0, 0, "raise entities-max"},
+        {{.refused[PRESSURE_RPC_MEMORY] = 1}, 0, 0, "raise rpc-memory-max"},
     };
     for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
         struct arena arena;
         struct troubles list = {.arena = &arena};
         arena_init(&arena, 0, 0);
-        strain_judge(&cases[i].sums, cases[i].slow_commit_ms, cases[i].slow_call_ms, &list);
+        pressure_judge(&cases[i].sums, cases[i].slow_commit_ms, cases[i].slow_call_ms, &list);
         assert_int_equal(list.n, cases[i].part != NULL);
         if (list.n == 1 && strstr(list.all[0].text, cases[i].part) == NULL)
             fail_msg("'%s' does not say '%s'", list.all[0].text, cases[i].part);
@@ -102,16 +102,16 @@ static void what_is_slow_has_one_cause(void **state)
     for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
         struct arena arena;
         struct troubles list = {.arena = &arena};
-        struct strain_sums sums = {.commits = 50,
-                                   .commit_mean_us = 120000,
-                                   .calls = 100,
-                                   .slow_calls = 100,
-                                   .late_seconds = cases[i].late_seconds,
-                                   .cpu_percent = cases[i].cpu_percent};
+        struct pressure_sums sums = {.commits = 50,
+                                     .commit_mean_us = 120000,
+                                     .calls = 100,
+                                     .slow_calls = 100,
+                                     .late_seconds = cases[i].late_seconds,
+                                     .cpu_percent = cases[i].cpu_percent};
         arena_init(&arena, 0, 0);
         if (cases[i].busy)
             troubles_add(&list, CAUSE_KIND_BUSY, "venue", "busy");
-        strain_judge(&sums, 50, 100, &list);
+        pressure_judge(&sums, 50, 100, &list);
         assert_true(list.n >= 2);
         for (size_t k = 0; k < list.n; k++) {
             assert_int_equal(list.all[k].cause, cases[i].cause);

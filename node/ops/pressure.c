@@ -1,34 +1,35 @@
-/* See strain.h. */
-#include "node/ops/strain.h"
+/* See pressure.h. */
+#include "node/ops/pressure.h"
 
 #include <inttypes.h>
 
-void strain_note(struct strain *strain, const struct runtime_stats *stats)
+void pressure_note(struct pressure *pressure, const struct runtime_stats *stats)
 {
-    strain->seconds[strain->n++ % (STRAIN_SECONDS + 1)] = (struct strain_second){
+    pressure->seconds[pressure->n++ % (PRESSURE_SECONDS + 1)] = (struct pressure_second){
         .commits = stats->commits,
         .commits_us = stats->commits_us,
         .rows_saved = stats->rows_saved,
         .calls = stats->calls,
         .slow_calls = stats->slow_calls,
         .cpu_us = stats->outside.cpu_us,
-        .refused = {[STRAIN_MEMORY] = stats->refused_memory,
-                    [STRAIN_ENTITIES] = stats->refused_entities,
-                    [STRAIN_RPC_MEMORY] = stats->outside.no_memory},
+        .refused = {[PRESSURE_MEMORY] = stats->refused_memory,
+                    [PRESSURE_ENTITIES] = stats->refused_entities,
+                    [PRESSURE_RPC_MEMORY] = stats->outside.no_memory},
         .trail_full = stats->trail.full,
         .loop_lag_us = stats->outside.loop_lag_us,
     };
 }
 
-struct strain_sums strain_sum(const struct strain *strain, uint64_t late_ms)
+struct pressure_sums pressure_sum(const struct pressure *pressure, uint64_t late_ms)
 {
-    struct strain_sums sums = {0};
-    uint64_t seconds = strain->n <= STRAIN_SECONDS ? strain->n : STRAIN_SECONDS + 1;
+    struct pressure_sums sums = {0};
+    uint64_t seconds = pressure->n <= PRESSURE_SECONDS ? pressure->n : PRESSURE_SECONDS + 1;
     if (seconds < 2)
         return sums;
-    const struct strain_second *last = &strain->seconds[(strain->n - 1) % (STRAIN_SECONDS + 1)];
-    const struct strain_second *first =
-        &strain->seconds[(strain->n - seconds) % (STRAIN_SECONDS + 1)];
+    const struct pressure_second *last =
+        &pressure->seconds[(pressure->n - 1) % (PRESSURE_SECONDS + 1)];
+    const struct pressure_second *first =
+        &pressure->seconds[(pressure->n - seconds) % (PRESSURE_SECONDS + 1)];
     sums.commits = last->commits - first->commits;
     if (sums.commits > 0)
         sums.commit_mean_us = (last->commits_us - first->commits_us) / sums.commits;
@@ -36,11 +37,12 @@ struct strain_sums strain_sum(const struct strain *strain, uint64_t late_ms)
     sums.calls = last->calls - first->calls;
     sums.slow_calls = last->slow_calls - first->slow_calls;
     sums.cpu_percent = (uint32_t)((last->cpu_us - first->cpu_us) / (seconds - 1) / 10000);
-    for (size_t i = 0; i < STRAIN_LIMITS; i++)
+    for (size_t i = 0; i < PRESSURE_LIMITS; i++)
         sums.refused[i] = last->refused[i] - first->refused[i];
     sums.trail_full = last->trail_full - first->trail_full;
     for (uint64_t i = 1; i < seconds; i++) {
-        const struct strain_second *s = &strain->seconds[(strain->n - i) % (STRAIN_SECONDS + 1)];
+        const struct pressure_second *s =
+            &pressure->seconds[(pressure->n - i) % (PRESSURE_SECONDS + 1)];
         sums.late_seconds += late_ms != 0 && s->loop_lag_us >= late_ms * 1000;
         if (s->loop_lag_us > sums.loop_lag_us)
             sums.loop_lag_us = s->loop_lag_us;
@@ -48,23 +50,23 @@ struct strain_sums strain_sum(const struct strain *strain, uint64_t late_ms)
     return sums;
 }
 
-static void judge_refusals(const struct strain_sums *s, struct troubles *list)
+static void judge_refusals(const struct pressure_sums *s, struct troubles *list)
 {
-    static const char *const advice[STRAIN_LIMITS] = {
-        [STRAIN_MEMORY] = "its entities need more than memory-max; raise memory-max",
-        [STRAIN_ENTITIES] = "more entities are in use than entities-max; raise entities-max",
-        [STRAIN_RPC_MEMORY] = ("requests and replies need more than rpc-memory-max; raise "
-                               "rpc-memory-max, send smaller batches"),
+    static const char *const advice[PRESSURE_LIMITS] = {
+        [PRESSURE_MEMORY] = "its entities need more than memory-max; raise memory-max",
+        [PRESSURE_ENTITIES] = "more entities are in use than entities-max; raise entities-max",
+        [PRESSURE_RPC_MEMORY] = ("requests and replies need more than rpc-memory-max; raise "
+                                 "rpc-memory-max, send smaller batches"),
     };
-    for (size_t i = 0; i < STRAIN_LIMITS; i++)
+    for (size_t i = 0; i < PRESSURE_LIMITS; i++)
         if (s->refused[i] > 0)
             troubles_add(list, CAUSE_MEMORY_SHORT, "",
                          "it rejects calls for lack of memory (%" PRIu64
                          " in the last %d s): %s, or add a node",
-                         s->refused[i], STRAIN_SECONDS, advice[i]);
+                         s->refused[i], PRESSURE_SECONDS, advice[i]);
 }
 
-void strain_judge_trail(const struct strain_sums *s, struct troubles *list)
+void pressure_judge_trail(const struct pressure_sums *s, struct troubles *list)
 {
     if (s->trail_full > 0)
         troubles_add(
@@ -72,7 +74,7 @@ void strain_judge_trail(const struct strain_sums *s, struct troubles *list)
             "its trail could not record %" PRIu64
             " changes in the last %d s, so their replies waited for the store: raise trail-max, "
             "free space in run-folder or, if the log names a kind, reduce its state size",
-            s->trail_full, STRAIN_SECONDS);
+            s->trail_full, PRESSURE_SECONDS);
 }
 
 /* Returns the cause and subject of what is slow: the first of a busy kind, a node without time and
@@ -88,14 +90,14 @@ static struct trouble root_of(const struct troubles *list, enum cause otherwise)
 }
 
 /* A commit is timed until the node takes its answer up, so a busy node makes it look slow. */
-static void judge_commits(const struct strain_sums *s, uint64_t slow_commit_ms,
+static void judge_commits(const struct pressure_sums *s, uint64_t slow_commit_ms,
                           struct troubles *list)
 {
-    if (slow_commit_ms == 0 || s->commits < STRAIN_COMMITS_MIN ||
+    if (slow_commit_ms == 0 || s->commits < PRESSURE_COMMITS_MIN ||
         s->commit_mean_us < slow_commit_ms * 1000)
         return;
-    struct trouble root =
-        root_of(list, s->cpu_percent >= STRAIN_CPU_PERCENT ? CAUSE_OVERLOADED : CAUSE_COMMITS_SLOW);
+    struct trouble root = root_of(
+        list, s->cpu_percent >= PRESSURE_CPU_PERCENT ? CAUSE_OVERLOADED : CAUSE_COMMITS_SLOW);
     troubles_add(list, root.cause, root.subject,
                  "commits take %" PRIu64 " ms on average, and each durable call waits for one: %s "
                  "(slow-commit is %" PRIu64 " ms)",
@@ -106,12 +108,12 @@ static void judge_commits(const struct strain_sums *s, uint64_t slow_commit_ms,
                  slow_commit_ms);
 }
 
-void strain_judge(const struct strain_sums *s, uint64_t slow_commit_ms, uint64_t slow_call_ms,
-                  struct troubles *list)
+void pressure_judge(const struct pressure_sums *s, uint64_t slow_commit_ms, uint64_t slow_call_ms,
+                    struct troubles *list)
 {
     judge_refusals(s, list);
     struct trouble root = root_of(list, CAUSE_OVERLOADED);
-    if (s->late_seconds >= STRAIN_LOOP_SECONDS)
+    if (s->late_seconds >= PRESSURE_LOOP_SECONDS)
         troubles_add(list, root.cause, root.subject,
                      "its event loop is up to %" PRIu64
                      " ms late: the node is short of CPU time, or a callback is blocking (the log "
@@ -119,11 +121,11 @@ void strain_judge(const struct strain_sums *s, uint64_t slow_commit_ms, uint64_t
                      s->loop_lag_us / 1000);
     judge_commits(s, slow_commit_ms, list);
     root = root_of(list, CAUSE_CALLS_SLOW);
-    if (slow_call_ms != 0 && s->slow_calls >= STRAIN_CALLS_MIN &&
-        s->slow_calls * STRAIN_CALLS_PART >= s->calls)
+    if (slow_call_ms != 0 && s->slow_calls >= PRESSURE_CALLS_MIN &&
+        s->slow_calls * PRESSURE_CALLS_PART >= s->calls)
         troubles_add(list, root.cause, root.subject,
                      "%" PRIu64 " calls took longer than %" PRIu64
                      " ms in the last %d s: see its log for the timing of the slowest, and `troupe "
                      "top` for the load",
-                     s->slow_calls, slow_call_ms, STRAIN_SECONDS);
+                     s->slow_calls, slow_call_ms, PRESSURE_SECONDS);
 }
