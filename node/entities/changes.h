@@ -178,7 +178,7 @@ static inline void entity__note_purge_time(struct entity *e, uint64_t at_ms)
 /* Makes the entity table-backed until its next load. */
 static inline void entity__follow_tables(struct entity *e)
 {
-    e->tabled = true;
+    e->table_backed = true;
 }
 
 /* Says whether the entity will use the result of the table read in flight. */
@@ -228,7 +228,7 @@ static inline void entity__await_take(struct entities *es, struct entity *e)
 {
     entity__forget_state(es, e, TROUPE_STOP_REQUEST);
     entity__move(es, e, ENTITY_LOADING);
-    e->tabled = e->reading = false;
+    e->table_backed = e->reading = false;
     e->moving = true;
 }
 

@@ -188,7 +188,7 @@ void entity__load(struct entities *es, struct entity *e)
 {
     INVARIANT(e->saving == 0 && e->io == IO_NONE);
     entity__move(es, e, ENTITY_LOADING);
-    e->tabled = e->reading = false;
+    e->table_backed = e->reading = false;
     if (e->extra != NULL)
         tables_in__forget_error(e);
     entity__enqueue(e, QUEUE_LOAD, &es->load_queue, false);

@@ -223,11 +223,11 @@ struct entity {
     /* For node/ops. */
     bool purged : 1; /* the name has a purge mark */
     /* For node/maps. */
-    bool tabled : 1;  /* the application's tables are the keeper, and provide the state */
-    bool reading : 1; /* a read of the tables is in flight */
-    bool ours : 1;    /* the last read found that Troupe is the keeper */
-    bool looked : 1;  /* loaded on this node, so its tombstone is known */
-    bool moving : 1;  /* paused for a change of keeper */
+    bool table_backed : 1; /* the application's tables are the keeper, and provide the state */
+    bool reading : 1;      /* a read of the tables is in flight */
+    bool ours : 1;         /* the last read found that Troupe is the keeper */
+    bool looked : 1;       /* loaded on this node, so its tombstone is known */
+    bool moving : 1;       /* paused for a change of keeper */
     uint64_t given : GIVEN_BITS; /* hash of the state last written to the tables; 0: unknown */
     struct trail_place trail;
     uint8_t id[];

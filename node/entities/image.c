@@ -35,7 +35,7 @@ static bool capture_timers(struct entities *es, struct arena *a, const struct en
 /* NULL: out of memory, or its state cannot be taken. */
 Troupe__Peer__Entity *image_capture(struct entities *es, struct arena *a, struct entity *e)
 {
-    if (e->tabled && tables_in__is_behind(es, e) && image_may_be_left(e))
+    if (e->table_backed && tables_in__is_behind(es, e) && image_may_be_left(e))
         return NULL; /* a worker may not even have judged its state */
     if (entities_are_checking(es))
         return NULL;
@@ -59,7 +59,7 @@ Troupe__Peer__Entity *image_capture(struct entities *es, struct arena *a, struct
     out->absent = e->absent;
     out->never_existed = deletion__never_existed(e);
     out->purged = e->purged;
-    out->tabled = e->tabled;
+    out->table_backed = e->table_backed;
     if (rows_warning__of(e) != NULL)
         out->rows_warning = pack_binary(arena_copy(a, troupe_bytes_of(rows_warning__of(e))));
     out->transient = e->transient;
@@ -117,7 +117,7 @@ static uint64_t ago(const struct entities *es, uint64_t ms)
  */
 static bool has_sane_versions(const Troupe__Peer__Entity *from)
 {
-    return from->saved <= from->version && (!from->tabled || from->version == 0) &&
+    return from->saved <= from->version && (!from->table_backed || from->version == 0) &&
            from->version < INT64_MAX;
 }
 
@@ -163,8 +163,8 @@ bool image_build(struct entities *es, const Troupe__Peer__Entity *from)
         return false;
     check__gained(es);
     struct entity *e = table_find(t, hash, kind, id);
-    if (from->tabled) {
-        e->tabled = true;
+    if (from->table_backed) {
+        e->table_backed = true;
         e->absent = from->absent;
     }
     tables_in__arrived(es, e, troupe_bytes(from->rows_warning.data, from->rows_warning.len));

@@ -36,7 +36,7 @@ static struct troupe_bytes or_empty(struct troupe_bytes state)
 
 static bool is_recording(const struct worker_entity *a)
 {
-    return a->declared->history != NULL && !a->e->tabled;
+    return a->declared->history != NULL && !a->e->table_backed;
 }
 
 struct troupe_bytes history__recorded_state(const struct worker_entity *a)

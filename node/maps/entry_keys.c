@@ -79,8 +79,8 @@ static void restart_with_keys(struct entities *es, struct entity *e, const struc
 
 void entry_keys__assigned(struct entities *es, struct entity *e, const struct store_row *row)
 {
-    if (row->entry_keys == NULL || row->state.len == 0 || e->phase != ENTITY_ACTIVE || e->tabled ||
-        e->absent)
+    if (row->entry_keys == NULL || row->state.len == 0 || e->phase != ENTITY_ACTIVE ||
+        e->table_backed || e->absent)
         return;
     struct worker_entity *a = invocations__worker_entity(es, e);
     if (a != NULL)

@@ -97,7 +97,7 @@ static bool is_heeded(struct entities *es, struct held_note *n, uint32_t pid)
         publish__notify(es, n->kind, id, TOPIC_RESET);
         return true;
     }
-    if (!e->tabled) {
+    if (!e->table_backed) {
         /* the note is usually older than the take, but the take may be lost */
         save__check(es, e);
         return e->phase != ENTITY_LOADING;

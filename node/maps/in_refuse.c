@@ -190,7 +190,7 @@ bool tables_in__guards(const struct entities *es, const struct message *m)
     const struct entity *e = table_find(&es->partitions[m->pid], m->hash, m->kind, message_id(m));
     if (m->type != MESSAGE_REQUEST || es->kinds->all[m->kind].breaker.tripped)
         return false;
-    if (e != NULL && e->tabled)
+    if (e != NULL && e->table_backed)
         return true;
     return tables_in__applies(es, m->kind) && (e == NULL || e->phase == ENTITY_LOADING);
 }
@@ -210,7 +210,7 @@ bool tables_in__may_tell(const struct entities *es, uint64_t *told_ns)
 /* Hooks may plan, because they run again when Troupe takes the entity. */
 const char *tables_in__why_not_plan(const struct troupe_ctx *ctx)
 {
-    if (!ctx->e->tabled)
+    if (!ctx->e->table_backed)
         return NULL;
     const struct worker_entity *a = invocations__worker_entity(ctx->es, ctx->e);
     if (a != NULL && a->todo != 0) /* the worker's start hook */

@@ -110,9 +110,9 @@ static void run(struct entities *es, struct entity *e, struct message *m)
         message_refuse(es->calls, m, TROUPE_FAILED_PRECONDITION,
                        "kind %s has no map, so it is stored only in Troupe: see `troupe map use`",
                        es->kinds->all[e->kind].def->name);
-    else if (e->tabled && takes)
+    else if (e->table_backed && takes)
         keeper__take(es, e, m);
-    else if (e->tabled)
+    else if (e->table_backed)
         answer(es, e, m, TROUPE__RPC__KEEPER__OUTCOME__ALREADY, NULL);
     else if (is_unsettled(es, e))
         wait_for(es, e, m, "its tables have not been read since the map was activated");
@@ -128,13 +128,14 @@ bool keeper__meets(struct entities *es, struct entity *e, struct message *m,
     INVARIANT(entity__admits(es, e, input) && !m->waiting);
     /* Letters that ask for $keeper have been refused by node/routing. */
     bool asked = method_has(m->method, BUILT_IN_MOVES) && m->type == MESSAGE_REQUEST;
-    if (e->tabled && ((e->purged && purge__refuses(es, e, m)) || tables_in__refuses(es, e, m)))
+    if (e->table_backed &&
+        ((e->purged && purge__refuses(es, e, m)) || tables_in__refuses(es, e, m)))
         return true;
-    bool takes =
-        e->tabled && (asked ? keeper__request(m).side == TROUPE__RPC__KEEPER_REQUEST__SIDE__TROUPE
-                            : tables_in__is_taken_by(es, e, m));
+    bool takes = e->table_backed &&
+                 (asked ? keeper__request(m).side == TROUPE__RPC__KEEPER_REQUEST__SIDE__TROUPE
+                        : tables_in__is_taken_by(es, e, m));
     /* Rows that were noted for a give-back or a late retry would be stale for the next take. */
-    if (e->tabled && !takes && (asked || !tables_in__lets_run(es, e, m)))
+    if (e->table_backed && !takes && (asked || !tables_in__lets_run(es, e, m)))
         tables_in__forget_fresh(e);
     if (!asked && !takes)
         return false;

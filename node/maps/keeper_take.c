@@ -141,7 +141,7 @@ static void offer(struct entities *es, struct entity *e, struct message *m)
 
 void keeper__take(struct entities *es, struct entity *e, struct message *m)
 {
-    INVARIANT(e->tabled && entity__is_clean(e));
+    INVARIANT(e->table_backed && entity__is_clean(e));
     const struct fresh_rows *rows = maps__peek(e)->fresh;
     if (rows == NULL) {
         read_anew(es, e, m);

@@ -30,7 +30,7 @@ bool tables_out__transacts(const struct entities *es, const struct entity *e,
                            const struct message *m)
 {
     const struct worker_entity *a = invocations__worker_entity(es, e);
-    if (e->tabled)
+    if (e->table_backed)
         return false;
     if (a == NULL)
         return tables_out__may_transact(es, m);
@@ -40,7 +40,7 @@ bool tables_out__transacts(const struct entities *es, const struct entity *e,
 bool tables_out__reminder_transacts(const struct entities *es, const struct entity *e)
 {
     const struct worker_entity *a = invocations__worker_entity(es, e);
-    if (e->tabled || !tables_out__may_refuse(es, e->kind))
+    if (e->table_backed || !tables_out__may_refuse(es, e->kind))
         return false;
     return a == NULL ? !e->owes : invocations__result_can_transact(a);
 }

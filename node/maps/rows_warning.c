@@ -47,8 +47,9 @@ void rows_warning__attach(const struct entities *es, const struct entity *e, str
 {
     const struct kind *k = &es->kinds->all[e->kind];
     struct rpc_result *result = &m->request->reply.results[m->index];
-    if (rows_warning__of(e) == NULL || k->map == 0 || e->tabled || result->status != TROUPE_OK ||
-        result->ack != TROUPE_ACK_DURABLE || (m->ack != TROUPE_ACK_DURABLE && !is_write(k, m)))
+    if (rows_warning__of(e) == NULL || k->map == 0 || e->table_backed ||
+        result->status != TROUPE_OK || result->ack != TROUPE_ACK_DURABLE ||
+        (m->ack != TROUPE_ACK_DURABLE && !is_write(k, m)))
         return;
     result->message = arena_copy(m->request->arena, troupe_bytes_of(rows_warning__of(e)));
     if (result->message.data == NULL)

@@ -80,7 +80,7 @@ static void dismiss(struct entities *es, struct entity *e)
 
 void tables_in__unread(struct entities *es, struct entity *e, const char *why)
 {
-    if (e->phase == ENTITY_LOADING || e->tabled)
+    if (e->phase == ENTITY_LOADING || e->table_backed)
         tables_in__fail(es, e, true, why);
     else if (e->absent && entity__is_clean(e))
         dismiss(es, e);
@@ -230,8 +230,8 @@ void tables_in__settle(struct entities *es, struct entity *e, const struct store
         entity__load(es, e); /* for its tombstone, and its mark */
         return;
     }
-    if (e->phase != ENTITY_LOADING && !(e->tabled && s->kept_by_tables)) {
-        if (e->tabled || (s->kept_by_tables && e->absent && entity__is_clean(e)))
+    if (e->phase != ENTITY_LOADING && !(e->table_backed && s->kept_by_tables)) {
+        if (e->table_backed || (s->kept_by_tables && e->absent && entity__is_clean(e)))
             dismiss(es, e);
         return;
     }
@@ -255,14 +255,14 @@ bool tables_in__is_behind(const struct entities *es, const struct entity *e)
 /* Returns whether the entity runs as one that does not exist, so that the tables may keep it. */
 static bool is_blank(const struct entity *e)
 {
-    return e->phase == ENTITY_ACTIVE && !e->tabled && e->absent && entity__is_clean(e) &&
+    return e->phase == ENTITY_ACTIVE && !e->table_backed && e->absent && entity__is_clean(e) &&
            e->saving == 0;
 }
 
 void tables_in__arrived(struct entities *es, struct entity *e, struct troupe_bytes warning)
 {
     rows_warning__set(e, warning);
-    if (e->tabled || (is_blank(e) && tables_in__applies(es, e->kind)))
+    if (e->table_backed || (is_blank(e) && tables_in__applies(es, e->kind)))
         tables_in__want(es, e, false);
 }
 
@@ -271,7 +271,7 @@ static bool may_go_at_once(const struct entities *es, const struct entity *e)
 {
     if (!tables_in__stands(es, entity__pid(es, e)))
         return false;
-    if (e->tabled)
+    if (e->table_backed)
         return es->kinds->all[e->kind].map == 0;
     return image_may_be_left(e) && !timers__has_business(es, e);
 }
@@ -287,7 +287,7 @@ void tables_in__reread_all(struct entities *es, uint8_t kind)
             if (e == NULL || e->kind != kind)
                 continue;
             bool has_read =
-                e->tabled && (e->phase == ENTITY_ACTIVE || e->phase == ENTITY_QUARANTINED);
+                e->table_backed && (e->phase == ENTITY_ACTIVE || e->phase == ENTITY_QUARANTINED);
             if (e->phase == ENTITY_LOADING && e->reading) {
                 entity__await_rows(e, false); /* the answer under way is too old */
                 tables_in__want(es, e, false);

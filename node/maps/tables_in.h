@@ -1,4 +1,4 @@
-/* *Table-backed* entities (e->tabled): their keeper is the application's tables
+/* *Table-backed* entities (e->table_backed): their keeper is the application's tables
  * (storage/store_tables.h).
  *
  * If a kind has a map and the store has no live row for an entity, the map's `in` query provides

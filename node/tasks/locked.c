@@ -10,7 +10,7 @@
 static void run_reports(struct entities *es, struct entity *e)
 {
     struct list *reports = &e->extra->planning->reports;
-    while (!list_is_empty(reports) && !e->tabled && entity__stops(es, e, INPUT_TASK) == 0) {
+    while (!list_is_empty(reports) && !e->table_backed && entity__stops(es, e, INPUT_TASK) == 0) {
         struct message *m = LIST_ENTRY(reports->next, struct message, link);
         message_unlink(es->calls, m);
         handler__run_traced(es, e, m, INPUT_TASK);

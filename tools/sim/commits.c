@@ -271,7 +271,7 @@ void commits_answered(const struct run *run, const struct store_key *key)
         return;
     const struct entity *e = peek_entity(run->rt, key);
     struct store_row row;
-    if (e == NULL || e->tabled || e->io != IO_NONE)
+    if (e == NULL || e->table_backed || e->io != IO_NONE)
         return;
     bool found = load(w, key, &row);
     if (store_lacks_base(entity__base(e), found, found ? row.version : 0))

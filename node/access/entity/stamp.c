@@ -5,7 +5,7 @@
 
 uint64_t roles__stamp(struct entities *es, struct entity *e)
 {
-    if (e->phase != ENTITY_ACTIVE || e->tabled || entity__extra(e) == NULL)
+    if (e->phase != ENTITY_ACTIVE || e->table_backed || entity__extra(e) == NULL)
         return 0;
     const struct worker_entity *a = invocations__worker_entity(es, e);
     const uint64_t parts[] = {name_text_hash(troupe_bytes_of(es->self->config.name)),

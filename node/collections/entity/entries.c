@@ -204,7 +204,7 @@ void entries__follow_purge(struct entities *es, struct entity *e)
 {
     bool may_have_had =
         es->kinds->all[e->kind].def->collections_n > 0 || kinds_has_mark(es->kinds, MARK_BACKLOG);
-    if (!e->tabled && may_have_had && kinds_has_mark(es->kinds, MARK_ENTRIES) &&
+    if (!e->table_backed && may_have_had && kinds_has_mark(es->kinds, MARK_ENTRIES) &&
         entity__extra(e) != NULL)
         entries__ensure(es, e);
 }

@@ -15,7 +15,7 @@ static int check_callback(const struct troupe_ctx *ctx, const char **why)
     if (m != NULL && !method_is_built_in(m->method) &&
         (ctx->kind->def->methods[m->method].flags & TROUPE_METHOD_READ) != 0)
         return refuse(TROUPE_EINVAL, "a read method cannot write entries", why);
-    if (ctx->e->tabled)
+    if (ctx->e->table_backed)
         return refuse(TROUPE_EINVAL, "an entity that SQL tables keep cannot have entries", why);
     return 0;
 }

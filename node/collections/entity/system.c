@@ -57,7 +57,7 @@ void system__clear(struct entity *e, const struct system_owner *owner)
 int system__write(struct entities *es, struct entity *e)
 {
     int rc = 0;
-    if (e->extra == NULL || e->tabled)
+    if (e->extra == NULL || e->table_backed)
         return 0;
     history__record_volatile(es, e);
     for (const struct system_owner *const *o = system__owners; *o != NULL && rc == 0; o++)

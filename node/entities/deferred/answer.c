@@ -157,7 +157,8 @@ static bool remember(struct entities *es, struct entity *e, const struct deferre
         overflow__make_room(es, e);
     enum dedup_verdict verdict = dedup_look(e->dedup, &id, &time, &found);
     bool owed = verdict == DEDUP_DONE && found.reply.status == DEDUP_OWED;
-    if (!owed && (verdict != DEDUP_NEW || (!changed && (e->tabled || l->status == TROUPE_OK))))
+    if (!owed &&
+        (verdict != DEDUP_NEW || (!changed && (e->table_backed || l->status == TROUPE_OK))))
         return false;
     struct dedup_reply reply = {.status = l->status,
                                 .durable = l->durable,
@@ -190,7 +191,7 @@ static uint64_t settle(struct troupe_ctx *ctx, bool changed)
         l->durable = wanted || (changed ? e->durable == e->version : l->durable);
         remembered |= remember(es, e, l, changed);
     }
-    if (!changed && remembered && !e->tabled)
+    if (!changed && remembered && !e->table_backed)
         save__changed(es, e, wanted);
     save__meet(es, e, ack);
     return version;

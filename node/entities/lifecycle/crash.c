@@ -66,7 +66,7 @@ static bool note(struct entities *es, struct entity *e, const char *why, bool de
 
 void entity__crash(struct entities *es, struct entity *e, const char *why)
 {
-    if (e->tabled && tables_in__takes_crash(es, e, why))
+    if (e->table_backed && tables_in__takes_crash(es, e, why))
         return;
     note(es, e, why, false);
     save__abort_crashed(es, e);

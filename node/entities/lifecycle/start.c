@@ -153,7 +153,7 @@ bool entity__build(struct entities *es, uint8_t kind, uint64_t hash,
                          .plans = {from->plans.data, from->plans.len}};
     e->version = from->version;
     e->absent = from->absent || e->version == 0;
-    e->had_state = !from->never_existed && (e->version > 0 || from->tabled);
+    e->had_state = !from->never_existed && (e->version > 0 || from->table_backed);
     e->transient = from->transient;
     e->purged = from->purged;
     e->saved = e->durable = from->saved;

@@ -138,7 +138,7 @@ static void begin_entities(struct entities *es)
         const struct table *t = &es->partitions[pid];
         for (uint32_t i = 0; i < table_slots(t); i++) {
             if (is_alive(t->slots[i]))
-                t->slots[i]->unchecked = !t->slots[i]->tabled;
+                t->slots[i]->unchecked = !t->slots[i]->table_backed;
         }
     }
 }

@@ -26,7 +26,8 @@ static inline bool deletion__never_existed(const struct entity *e)
  * the defaults may be what its caller wants. */
 static inline bool deletion__needs_change(const struct entity *e, const struct message *m)
 {
-    if (!e->absent || e->transient || e->tabled || (m != NULL && method_is_built_in(m->method)))
+    if (!e->absent || e->transient || e->table_backed ||
+        (m != NULL && method_is_built_in(m->method)))
         return false;
     bool is_call = m != NULL && !m->sent && m->type != MESSAGE_CAST;
     return !is_call || e->purged || deletion__is_deleted(e);

@@ -24,7 +24,8 @@ static bool returns_error(const struct troupe_ctx *ctx, int outcome)
 /* Returns whether a retry of the call would repeat its casts, calls or events. */
 static bool must_remember(const struct troupe_ctx *ctx, int outcome)
 {
-    return ctx->letters_n > 0 && (outcome & ~TROUPE_STOP) == TROUPE_UNCHANGED && !ctx->e->tabled &&
+    return ctx->letters_n > 0 && (outcome & ~TROUPE_STOP) == TROUPE_UNCHANGED &&
+           !ctx->e->table_backed &&
            dedup_call__has_id(ctx, TROUPE_METHOD_READ | TROUPE_METHOD_NO_IDS);
 }
 

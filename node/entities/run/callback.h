@@ -242,7 +242,8 @@ static inline void handler__run_traced(struct entities *es, struct entity *e, st
     trace__suspend(es->fx, outer);
     if (trace.len > 0)
         trace_begin(es->fx, trace);
-    if ((!e->tabled && !method_has(m->method, BUILT_IN_MOVES)) || !keeper__meets(es, e, m, input))
+    if ((!e->table_backed && !method_has(m->method, BUILT_IN_MOVES)) ||
+        !keeper__meets(es, e, m, input))
         handler__run(es, e, m, input);
     trace__resume(es->fx, outer);
 }

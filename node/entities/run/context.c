@@ -32,7 +32,7 @@ void context__open(struct troupe_ctx *ctx, struct entities *es, struct entity *e
     ctx->deferred_replies = NULL;
     ctx->undone = ctx->wrote = ctx->keeps_absent = ctx->scratched = false;
     /* The receipt of a durable send is part of the plans. */
-    ctx->planned = m != NULL && m->sent && !e->tabled && !method_is_built_in(m->method);
+    ctx->planned = m != NULL && m->sent && !e->table_backed && !method_is_built_in(m->method);
     ctx->starts = ctx->resumes = false;
     ctx->crash[0] = '\0';
     es->callbacks++;

@@ -115,7 +115,7 @@ __attribute__((always_inline)) static inline int outcome_record(struct troupe_ct
     struct entity *e = ctx->e;
     if (__builtin_expect(e->absent, 0) && ctx->kind->worker == NULL)
         ctx->keeps_absent = leaves_absent(ctx, what);
-    if (e->tabled)
+    if (e->table_backed)
         what = tables_in__conclude(ctx, what);
     if (ctx->wrote || what == TROUPE_DELETE)
         what = entries__conclude(ctx, what);
@@ -369,7 +369,7 @@ static inline int run_callback(struct troupe_ctx *ctx, struct message *m,
 /* Returns whether the handler changed nothing. */
 static inline bool has_rejected(const struct troupe_ctx *ctx, int outcome)
 {
-    if (outcome != TROUPE_UNCHANGED || ctx->e->tabled)
+    if (outcome != TROUPE_UNCHANGED || ctx->e->table_backed)
         return false;
     if (context__has_failed(ctx)) /* a failure undoes sends and reminders */
         return true;

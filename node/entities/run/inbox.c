@@ -105,10 +105,10 @@ static void enqueue(struct entities *es, struct entity *e, struct message *m)
 
 static inline bool is_refused(struct entities *es, struct entity *e, struct message *m)
 {
-    if (e->tabled && e->phase == ENTITY_ACTIVE && !list_is_empty(&e->mailbox))
+    if (e->table_backed && e->phase == ENTITY_ACTIVE && !list_is_empty(&e->mailbox))
         return false; /* is judged in its turn: a message before it may take the entity */
     return (e->purged && purge__refuses(es, e, m)) ||
-           (e->tabled && (tables_in__start_judge(es, e, m) || tables_in__refuses(es, e, m)));
+           (e->table_backed && (tables_in__start_judge(es, e, m) || tables_in__refuses(es, e, m)));
 }
 
 /* Takes a message that need not wait behind the entity's callers. Returns whether it has. */
@@ -116,7 +116,7 @@ static bool overtakes(struct entities *es, struct entity *e, struct message *m)
 {
     if (m->sent)
         return planning__take_notice(es, e, m);
-    if (m->method == METHOD_ROLES && e->phase == ENTITY_ACTIVE && !e->tabled) {
+    if (m->method == METHOD_ROLES && e->phase == ENTITY_ACTIVE && !e->table_backed) {
         struct list one; /* roles must be renewed in time, even behind a crowd */
         list_init(&one);
         list_push(&one, &m->link);
@@ -126,7 +126,8 @@ static bool overtakes(struct entities *es, struct entity *e, struct message *m)
     /* An operator must be able to see and drop the backlog that slows the entity. */
     bool may =
         method_has(m->method, BUILT_IN_OVERTAKES) || (m->method == METHOD_PLANS && e->slowed);
-    if (may && m->type == MESSAGE_REQUEST && !e->tabled && entity__stops(es, e, INPUT_TASK) == 0) {
+    if (may && m->type == MESSAGE_REQUEST && !e->table_backed &&
+        entity__stops(es, e, INPUT_TASK) == 0) {
         handler__run(es, e, m, INPUT_TASK);
         return true;
     }

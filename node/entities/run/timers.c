@@ -141,7 +141,7 @@ void timers__forget(struct entities *es, struct entity *e)
 uint64_t timers__idle_ns(const struct entities *es, const struct entity *e)
 {
     uint64_t ms = es->kinds->all[e->kind].options.idle_timeout_ms;
-    if (entity__is_blank(e) && (!e->tabled || e->absent) && ms > BLANK_IDLE_MS)
+    if (entity__is_blank(e) && (!e->table_backed || e->absent) && ms > BLANK_IDLE_MS)
         ms = BLANK_IDLE_MS; /* somebody asked for what does not exist */
     if (e->used_ns == 0)
         return 0; /* nobody has */

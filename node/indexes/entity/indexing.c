@@ -96,7 +96,7 @@ struct index_update *indexing__prepare_json(struct troupe_ctx *ctx, struct troup
 bool indexing__is_needed(const struct troupe_ctx *ctx, int outcome)
 {
     int what = outcome & ~TROUPE_STOP;
-    if (!outcome_is_valid(outcome) || what == TROUPE_DELETE || ctx->e->tabled)
+    if (!outcome_is_valid(outcome) || what == TROUPE_DELETE || ctx->e->table_backed)
         return false;
     return what != TROUPE_UNCHANGED || (ctx->e->absent && (ctx->wrote || ctx->planned));
 }
@@ -117,7 +117,7 @@ int indexing__complete(struct troupe_ctx *ctx, int outcome)
 int indexing__record(struct troupe_ctx *ctx, int what)
 {
     struct entity *e = ctx->e;
-    if (e->tabled || (ctx->index_update == NULL && what != TROUPE_DELETE))
+    if (e->table_backed || (ctx->index_update == NULL && what != TROUPE_DELETE))
         return what;
     struct troupe_bytes set =
         what == TROUPE_DELETE ? troupe_bytes(NULL, 0) : ctx->index_update->set;

@@ -42,7 +42,7 @@ static bool has_dropped_part(const struct kind *k, struct troupe_bytes set)
 
 bool visit__is_current(const struct kind *k, const struct entity *e)
 {
-    return e->absent || e->tabled ||
+    return e->absent || e->table_backed ||
            (!has_dropped_part(k, indexing__set(e)) && !needs_rows(k, indexing__set(e)));
 }
 
@@ -60,7 +60,7 @@ bool visit__can_repair(const struct kind *k, const struct entity *e, bool *has_f
         else if (placeholder.data != NULL)
             can_repair |= visit__can_compute(k, &k->registered[i]);
     }
-    return can_repair && !e->absent && !e->tabled;
+    return can_repair && !e->absent && !e->table_backed;
 }
 
 /* Prepares a set in which all indexes have failed, because the worker has given no rows. */
@@ -104,7 +104,7 @@ static int compute(struct troupe_ctx *ctx, const struct worker_entity *a,
 /* Returns whether the store may have this version with another set, as after a failover. */
 static bool needs_new_version(const struct entity *e)
 {
-    return !e->absent && !e->tabled && entity__index(e) != NULL &&
+    return !e->absent && !e->table_backed && entity__index(e) != NULL &&
            entity__index(e)->since > e->version;
 }
 

@@ -120,7 +120,7 @@ bool import_entries__check(struct troupe_ctx *ctx, struct imported_entries *in)
     size_t n = in->part->n_collections;
     if (n > COLLECTIONS_MAX)
         return refuse(ctx, TROUPE_INVALID_ARGUMENT, "an entity is limited to 16 collections");
-    if (n > 0 && ctx->e->tabled)
+    if (n > 0 && ctx->e->table_backed)
         return refuse(ctx, TROUPE_FAILED_PRECONDITION,
                       "an entity that SQL tables keep cannot have entries");
     for (size_t i = 0; i < n; i++) {

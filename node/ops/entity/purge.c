@@ -423,7 +423,7 @@ bool purge__refuses(struct entities *es, const struct entity *e, struct message 
     if (e->phase != ENTITY_ACTIVE || !would_bring_back(m))
         return false;
     /* Rows may outlive a purge. They can be read, but a message must not take them. */
-    bool takes = e->tabled &&
+    bool takes = e->table_backed &&
                  (es->kinds->all[e->kind].def->methods[m->method].flags & TROUPE_METHOD_READ) == 0;
     if (!takes && (!e->absent || e->transient))
         return false;

@@ -226,7 +226,7 @@ void locks__queued(struct entities *es, struct entity *e, struct message *m)
     list_remove(&p->queued);
     const struct message *last = last_participant(e);
     list_push(&e->extra->locks->participants, &p->queued);
-    if (e->phase != ENTITY_ACTIVE || e->tabled)
+    if (e->phase != ENTITY_ACTIVE || e->table_backed)
         return;
     bool follows =
         last != NULL || (lock != NULL && (lock->holder == NULL || !lock->holder->is_first));

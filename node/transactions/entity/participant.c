@@ -194,7 +194,7 @@ bool participant_delays_nothing(const struct entities *es, const struct particip
     const struct entity *e = lock->e;
     return es->self->phase == RUNTIME_SERVING && partition__waits(es, lock->pid) == 0 &&
            entity__pending(e, PENDING_MAILBOX | PENDING_CALLS | PENDING_DEFERRED) == 0 &&
-           !timers__have_due(es, e) && !e->tabled && e->extra->after_lock == 0 &&
+           !timers__have_due(es, e) && !e->table_backed && e->extra->after_lock == 0 &&
            !save_awaits_lock(lock) && !plans_await_lock(e);
 }
 
@@ -229,7 +229,7 @@ int participant_remember(struct entities *es, struct participant *p, struct mess
     struct entity_lock *lock = p->lock;
     struct entity *e = lock->e;
     struct troupe_ctx ctx;
-    if (e->tabled)
+    if (e->table_backed)
         return TROUPE_EINVAL;
     if (message_bears_id(m) && dedup_call__knows(es, e, e->dedup, m))
         return TROUPE_EBUSY;

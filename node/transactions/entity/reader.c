@@ -114,7 +114,7 @@ void reader_yield(struct entities *es, struct participant *p, bool durable)
         .id = arena_copy(p->arena, troupe_bytes(e->id, e->id_len)),
         .volatile_n = e->extra->volatile_n,
         .kind = e->kind,
-        .is_outdated = e->undecided || e->tabled,
+        .is_outdated = e->undecided || e->table_backed,
     };
     bool has_news = !list_is_empty(&p->news);
     participant_release(es, p);

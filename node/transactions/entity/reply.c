@@ -72,7 +72,7 @@ bool locks_remember(struct entities *es, struct message *m, struct troupe_bytes 
 {
     struct entity *e = free_entity_of(es, m);
     struct troupe_ctx ctx;
-    if (e == NULL || e->tabled)
+    if (e == NULL || e->table_backed)
         return true;
     context__open(&ctx, es, e, m);
     bool has_id = has_request_id(&ctx);
@@ -106,7 +106,7 @@ void locks_refuse(struct entities *es, struct message *m, struct rpc_error error
                 entity__name(es, e), "why", (const char *)error.text.data, NULL);
     if (!is_answered(&ctx, has_id)) {
         context__fail_with(&ctx, error);
-        if (has_id && !e->tabled)
+        if (has_id && !e->table_backed)
             dedup_call__remember(&ctx, TROUPE_UNCHANGED);
     }
     handler__conclude(&ctx, TROUPE_UNCHANGED);

@@ -83,7 +83,7 @@ static void agree(struct troupe_ctx *ctx, int outcome)
     int what = outcome & ~TROUPE_STOP;
     lock->stops |= outcome != what || what == TROUPE_DELETE;
     handler__record(ctx, what == TROUPE_DIRTY || what == TROUPE_TRANSIENT ? TROUPE_DURABLE : what);
-    if (e->version == lock->top->recorded.version && !e->tabled &&
+    if (e->version == lock->top->recorded.version && !e->table_backed &&
         (has_effects(ctx) || outcome != what)) {
         if (dedup_call__has_id(ctx, TROUPE_METHOD_READ | TROUPE_METHOD_NO_IDS))
             dedup_call__remember(ctx, TROUPE_DURABLE);
@@ -119,7 +119,7 @@ static void conclude(struct troupe_ctx *ctx, int outcome)
     p->reply = arena_copy(p->arena, ctx->payload);
     if (p->reply.data == NULL)
         locks__spoil(ctx, TROUPE_RESOURCE_EXHAUSTED, OUT_OF_MEMORY);
-    if (succeeded && ctx->e->tabled && ctx->letters_n > 0)
+    if (succeeded && ctx->e->table_backed && ctx->letters_n > 0)
         locks__spoil(ctx, TROUPE_FAILED_PRECONDITION,
                      "an entity that its tables keep cannot send or publish in a transaction");
     if (succeeded && p->must_read && (outcome != TROUPE_UNCHANGED || has_effects(ctx)))

@@ -148,7 +148,7 @@ static bool may_begin_table(struct entities *es, const struct entity *e, size_t 
     const struct worker_kind *worker = es->kinds->all[e->kind].worker;
     return list_bytes > es->self->config.backlog.row_bytes / ROW_SHARE &&
            worker->has_watchers_table && worker->kind.collections_n < COLLECTIONS_MAX &&
-           !e->tabled && !tables_in__applies(es, e->kind);
+           !e->table_backed && !tables_in__applies(es, e->kind);
 }
 
 void announced__put(struct entities *es, const struct entity *e, size_t list_bytes,

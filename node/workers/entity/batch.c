@@ -38,7 +38,7 @@ static bool is_batchable(const struct worker_entity *a, const struct message *m)
 static bool takes_batches(const struct worker_entity *a)
 {
     bool may_be_created = a->e->absent && (!a->e->transient || a->start_effects != NULL);
-    return !a->e->tabled && !a->e->owes && !may_be_created && a->es->watch == NULL &&
+    return !a->e->table_backed && !a->e->owes && !may_be_created && a->es->watch == NULL &&
            a->declared->history == NULL;
 }
 

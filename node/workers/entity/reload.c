@@ -144,7 +144,7 @@ void invocations__take_code(struct entities *es, struct worker_entity *a)
         a->todo = has & VIEW;
     if (a->version < k->def->state_version && a->state.len > 0)
         a->todo |= has & UPGRADE;
-    if (k->worker->has_varying_defaults && a->state.len > 0 && !a->e->absent && !a->e->tabled)
+    if (k->worker->has_varying_defaults && a->state.len > 0 && !a->e->absent && !a->e->table_backed)
         a->todo |= UPGRADE;
     if ((had & ~has & VIEW) != 0)
         view__withdraw(es, a->e);

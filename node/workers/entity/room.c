@@ -70,7 +70,7 @@ static size_t entries_room(const struct worker_entity *a)
     const struct troupe_kind *def = &a->declared->kind;
     const struct collections *cs = entity__collections(a->e);
     size_t n = 0;
-    if (def->collections_n == 0 || a->e->tabled)
+    if (def->collections_n == 0 || a->e->table_backed)
         return 0;
     for (size_t i = 0; i < def->collections_n; i++) {
         const struct collection *c =

@@ -67,7 +67,7 @@ int start_effects__run(struct troupe_ctx *ctx, struct worker_entity *a,
                        const struct invocation_result *r, char why[WORKER_WHY_BYTES])
 {
     INVARIANT(a->e->absent);
-    if (start_effects__is_start(a) && !a->e->tabled)
+    if (start_effects__is_start(a) && !a->e->table_backed)
         return hold(ctx, a, r->effects, why);
     if (ctx->keeps_absent) /* there are no entries to remove */
         return r->effects.len == 0 ? 0

@@ -18,7 +18,7 @@ static inline bool start_effects__is_start(const struct worker_entity *a)
 /* Returns whether the entity was deleted or purged, and has not been written since. */
 static inline bool start_effects__was_removed(const struct entity *e)
 {
-    return e->absent && !e->transient && !e->tabled && (e->purged || e->version > 0);
+    return e->absent && !e->transient && !e->table_backed && (e->purged || e->version > 0);
 }
 
 /* Returns whether the result may create an entity that does not exist. */

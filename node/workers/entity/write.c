@@ -447,7 +447,8 @@ static void put_messages(struct writer *w)
     for (struct list *l = mailbox->next; l != mailbox; l = l->next) {
         struct message *m = LIST_ENTRY(l, struct message, link);
         struct troupe_bytes payload = message_payload(m), request = payload;
-        if (!is_for_worker(m) || (w->a->e->tabled && !tables_in__lets_run(w->es, w->a->e, m)) ||
+        if (!is_for_worker(m) ||
+            (w->a->e->table_backed && !tables_in__lets_run(w->es, w->a->e, m)) ||
             is_duplicate(w, m) || !invocations__may_run(w->es, m) || !joins_chain(w, m))
             return;
         enum rule_verdict access =
