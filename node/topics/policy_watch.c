@@ -137,7 +137,7 @@ void policy__refuse_poll(struct topics *ts, struct poll *p)
             continue;
         denied = w;
         if (w->query == NULL && w->topic->presence != NULL)
-            seats__end_grace(ts, w->topic->presence, m->request->rpc->caller);
+            presence_entries__end_grace(ts, w->topic->presence, m->request->rpc->caller);
     }
     INVARIANT(denied != NULL);
     request_fail_with(ts->calls, m, denial_of(denied, text));

@@ -97,10 +97,11 @@ void presence__enter(struct topics *ts, struct watch *w)
         return;
     struct presence *p =
         presence__is_wanted(ts, topic_name(w->topic)) ? presence__take(ts, w->topic) : NULL;
-    w->seat = p == NULL ? NULL : seats__take(ts, p, rpc->caller, REPORTER_SELF);
-    if (w->seat != NULL)
-        w->seat->polls_n++;
-    poll->is_seated |= w->seat != NULL;
+    w->presence_entry =
+        p == NULL ? NULL : presence_entries__take(ts, p, rpc->caller, REPORTER_SELF);
+    if (w->presence_entry != NULL)
+        w->presence_entry->polls_n++;
+    poll->has_presence |= w->presence_entry != NULL;
 }
 
 static void update_by(struct topics *ts, struct presence *p, uint64_t ns)
@@ -113,10 +114,10 @@ static void update_by(struct topics *ts, struct presence *p, uint64_t ns)
 
 void presence__leave(struct topics *ts, const struct watch *w)
 {
-    INVARIANT(w->seat->polls_n > 0);
-    w->seat->polls_n--;
-    w->seat->until_ns = ts->fx->now.mono_ns + PRESENCE_GRACE_MS * NS_PER_MS;
-    update_by(ts, w->topic->presence, w->seat->until_ns);
+    INVARIANT(w->presence_entry->polls_n > 0);
+    w->presence_entry->polls_n--;
+    w->presence_entry->until_ns = ts->fx->now.mono_ns + PRESENCE_GRACE_MS * NS_PER_MS;
+    update_by(ts, w->topic->presence, w->presence_entry->until_ns);
 }
 
 /* ---- lists ---- */
@@ -172,12 +173,12 @@ static void send_list(struct topics *ts, struct presence *p)
         finish_list(p);
         return;
     }
-    uint8_t *names = malloc(seats__write(p, false, NULL) + 1);
+    uint8_t *names = malloc(presence_entries__write(p, false, NULL) + 1);
     if (names == NULL)
         return;
-    struct letter *l =
-        letter_new(ts->calls, MESSAGE_EVENT, (uint8_t)(k - ts->kinds->all), 0, t->hash, id,
-                   troupe_bytes(names, seats__write(p, false, names)), troupe_bytes(NULL, 0));
+    struct letter *l = letter_new(
+        ts->calls, MESSAGE_EVENT, (uint8_t)(k - ts->kinds->all), 0, t->hash, id,
+        troupe_bytes(names, presence_entries__write(p, false, names)), troupe_bytes(NULL, 0));
     free(names);
     if (l == NULL)
         return;
@@ -234,11 +235,11 @@ static uint64_t update_follower(struct topics *ts, struct presence *p)
 
 static void update(struct topics *ts, struct presence *p)
 {
-    uint64_t next_ns = seats__expire(ts, p);
+    uint64_t next_ns = presence_entries__expire(ts, p);
     next_ns = earlier(next_ns, p->topic->epoch != 0 ? update_owner(ts, p) : update_follower(ts, p));
     next_ns = earlier(next_ns, update_list(ts, p));
     list_remove(&p->due);
-    if (next_ns == UINT64_MAX && p->seats_n == 0 && list_is_empty(&p->unreported))
+    if (next_ns == UINT64_MAX && p->entries_n == 0 && list_is_empty(&p->unreported))
         presence__free(ts, p->topic);
     else
         update_by(ts, p, next_ns);

@@ -14,29 +14,30 @@
 enum {
     PRESENCE_GRACE_MS =
         4500, /* with the client's and the nodes' delays, a user leaves within 5 s */
-    PRESENCE_HOLD_MS = 30000, /* the longest wait of a poll with a seat; its caller may be gone */
+    PRESENCE_HOLD_MS = 30000, /* the longest wait of a present caller, who may be gone */
     PRESENCE_REPORT_MS = 10000,
     PRESENCE_EXPIRY_MS = 25000,
-    PRESENCE_USERS_MAX = 1000,    /* of one entity */
-    PRESENCE_SEATS_MAX = 1000000, /* of all entities, on one node */
+    PRESENCE_USERS_MAX = 1000,      /* of one entity */
+    PRESENCE_ENTRIES_MAX = 1000000, /* of all entities, on one node */
     REPORTER_SELF = 0,
 };
 
-/* A seat records that a user watches a topic through one node. */
-struct seat {
+/* A presence entry records that a user watches a topic through one node. */
+struct presence_entry {
     uint64_t reporter; /* identifies a run of that node, or REPORTER_SELF */
-    uint64_t until_ns; /* when the seat expires, unless it has polls */
+    uint64_t until_ns; /* when the presence entry expires, unless it has polls */
     uint32_t polls_n;
     uint8_t len;
     char name[]; /* with NUL */
 };
 
-/* The presence of one topic. It exists while it has seats, or something is left to send. */
+/* The presence of one topic. It exists while it has presence entries, or something is left to send.
+ */
 struct presence {
     struct topic *topic;
-    struct seat **seats; /* sorted by name, then by reporter */
-    uint32_t seats_n, seats_cap;
-    uint32_t users_n, local_n; /* distinct names; seats of this node */
+    struct presence_entry **entries; /* sorted by name, then by reporter */
+    uint32_t entries_n, entries_cap;
+    uint32_t users_n, local_n; /* distinct names; presence entries of this node */
     struct list due;           /* in presences.due */
     struct timer timer;        /* in presences.wheel */
     uint64_t timer_ns;
@@ -61,7 +62,7 @@ struct presences {
     struct list unreported; /* to be reported by the next tick */
     uint64_t serial;
     uint64_t quiet_ns; /* no exceeded limit is logged before this time */
-    uint32_t seats_n;
+    uint32_t entries_n;
     struct tenure {
         uint64_t epoch, complete_ns; /* lists are partial before complete_ns */
     } tenures[];                     /* by partition */
@@ -100,29 +101,29 @@ static inline void presence__move(struct topics *ts, const struct topic *t)
 struct presence *presence__take(struct topics *ts, struct topic *t);
 /* Returns whether the topic's entity wants to know its watchers. */
 bool presence__is_wanted(const struct topics *ts, struct troupe_bytes topic);
-/* Seats the caller of an admitted watch. */
+/* Adds an entry for the caller of an admitted watch. */
 void presence__enter(struct topics *ts, struct watch *w);
-/* Releases w->seat, which must be set. */
+/* Releases w->presence_entry, which must be set. */
 void presence__leave(struct topics *ts, const struct watch *w);
 /* Handles an entity's notice. */
 void presence__notice(struct topics *ts, const struct letter *notice);
 /* Records since when this node owns each partition. Call it when the ownership has changed. */
 void presence__follow_ownership(struct topics *ts);
-/* Expires seats, sends lists to entities, and queues reports. */
+/* Expires presence entries, sends lists to entities, and queues reports. */
 void presence__flush(struct topics *ts);
 
-/* ---- presence_seats.c ---- */
+/* ---- presence_entries.c ---- */
 
-/* Returns the seat, which is added if necessary. NULL: over a limit, or out of memory. */
-struct seat *seats__take(struct topics *ts, struct presence *p, struct troupe_bytes name,
-                         uint64_t reporter);
-/* Lets the user's seat on this node expire now, unless it has a poll. */
-void seats__end_grace(struct topics *ts, struct presence *p, struct troupe_bytes name);
-/* Removes expired seats. Returns when the next one expires, or UINT64_MAX. */
-uint64_t seats__expire(struct topics *ts, struct presence *p);
+/* Returns the presence entry, which is added if necessary. NULL: over a limit, or out of memory. */
+struct presence_entry *presence_entries__take(struct topics *ts, struct presence *p,
+                                              struct troupe_bytes name, uint64_t reporter);
+/* Lets the user's presence entry on this node expire now, unless it has a poll. */
+void presence_entries__end_grace(struct topics *ts, struct presence *p, struct troupe_bytes name);
+/* Removes expired presence entries. Returns when the next one expires, or UINT64_MAX. */
+uint64_t presence_entries__expire(struct topics *ts, struct presence *p);
 /* Writes the distinct names, each with its NUL, unless `to` is NULL. Returns their length. */
-size_t seats__write(const struct presence *p, bool local_only, uint8_t *to);
-/* Frees the topic's presence and its seats, if it has any. */
+size_t presence_entries__write(const struct presence *p, bool local_only, uint8_t *to);
+/* Frees the topic's presence and its presence entries, if it has any. */
 void presence__free(struct topics *ts, struct topic *t);
 
 /* ---- presence_report.c ---- */

@@ -55,13 +55,13 @@ static void batch_add(const struct topics *ts, struct report_batch *b, const str
     char run[STORE_NAME_BYTES_MAX + 32];
     snprintf(run, sizeof run, "%s %llu", ts->self->config.name,
              (unsigned long long)ts->self->generation);
-    size_t run_len = strlen(run) + 1, len = run_len + seats__write(p, true, NULL);
+    size_t run_len = strlen(run) + 1, len = run_len + presence_entries__write(p, true, NULL);
     struct troupe_bytes topic = arena_copy(&b->arena, topic_name(p->topic));
     uint8_t *payload = arena_alloc(&b->arena, len);
     if (topic.data == NULL || payload == NULL)
         return;
     memcpy(payload, run, run_len);
-    seats__write(p, true, payload + run_len);
+    presence_entries__write(p, true, payload + run_len);
     b->peer.rpc.calls[b->peer.rpc.calls_n++] =
         (struct rpc_call){.kind = troupe_bytes_of("$topic"),
                           .id = topic,
@@ -91,7 +91,7 @@ void report__send_all(struct topics *ts)
     while ((l = list_pop(&ts->presences->unreported)) != NULL) {
         struct presence *p = LIST_ENTRY(l, struct presence, unreported);
         struct source *s = p->topic->source;
-        if (p->seats_n == 0) /* only this report has kept the presence */
+        if (p->entries_n == 0) /* only this report has kept the presence */
             presence__wake(ts, p);
         if (s != NULL && s->reports == NULL)
             s->reports = batch_new();
@@ -142,12 +142,12 @@ static uint64_t reporter_of(struct troupe_bytes run)
 static void apply(struct topics *ts, struct presence *p, struct troupe_bytes report)
 {
     uint64_t reporter = reporter_of(take_string(&report));
-    for (uint32_t i = 0; i < p->seats_n; i++) {
-        if (p->seats[i]->reporter == reporter)
-            p->seats[i]->until_ns = 0;
+    for (uint32_t i = 0; i < p->entries_n; i++) {
+        if (p->entries[i]->reporter == reporter)
+            p->entries[i]->until_ns = 0;
     }
     while (report.len > 0) {
-        struct seat *s = seats__take(ts, p, take_string(&report), reporter);
+        struct presence_entry *s = presence_entries__take(ts, p, take_string(&report), reporter);
         if (s != NULL)
             s->until_ns = ts->fx->now.mono_ns + PRESENCE_EXPIRY_MS * NS_PER_MS;
     }

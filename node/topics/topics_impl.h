@@ -155,7 +155,7 @@ struct watch {
     struct topic *topic;       /* NULL for a live query */
     struct query_watch *query; /* see queries.h; NULL for any other topic */
     struct poll *poll;
-    struct seat *seat; /* the caller's presence, or NULL */
+    struct presence_entry *presence_entry; /* the caller's presence, or NULL */
     struct position since;
     uint8_t lag; /* Troupe__Rpc__Lag */
     bool wants_fault, wants_views;
@@ -181,8 +181,8 @@ struct poll {
     bool is_periodic;   /* the poll is checked every ACCESS_RECHECK_MS */
     bool confirms;      /* see POLICY_CONFIRM_MS */
     bool json;
-    bool is_seated; /* some watch has a seat */
-    bool doubts;    /* waits until a source has told more than the caller knows */
+    bool has_presence; /* some watch has a presence entry */
+    bool doubts;       /* waits until a source has told more than the caller knows */
 };
 
 /* Has the next flush check the poll for news. */

@@ -1,6 +1,6 @@
-/* See shares.h. Whoever holds calls or a seat has a reference to the entry. The lock is needed only
- * to find an entry and to drop its last reference, so requests on a connection that stays take
- * none. */
+/* See shares.h. Whoever holds calls or a connection has a reference to the entry. The lock is
+ * needed only to find an entry and to drop its last reference, so requests on a connection that
+ * stays take none. */
 #include "node/shell/auth/shares.h"
 
 #include <pthread.h>
@@ -279,8 +279,8 @@ static void refuse_last(struct shares *all, struct runtime_request *r, struct sh
     calls->n = wanted;
 }
 
-void shares_take_calls(struct shares *all, struct share *seat, struct runtime_request *r,
-                       struct share_calls *calls)
+void shares_take_calls(struct shares *all, struct share *connection_share,
+                       struct runtime_request *r, struct share_calls *calls)
 {
     const struct rpc_request *rpc = r->rpc;
     uint32_t max = limit_for(rpc, all->options.calls_max, SHARES_CALLS_DEFAULT);
@@ -290,7 +290,7 @@ void shares_take_calls(struct shares *all, struct share *seat, struct runtime_re
     uint32_t wanted = count_pending(r, max);
     calls->max = max;
     forget_late(all);
-    struct share *s = calls->share = ref(all, seat, rpc);
+    struct share *s = calls->share = ref(all, connection_share, rpc);
     calls->n = s == NULL ? 0 : take(s, &s->calls_n, wanted, max);
     if (calls->n == wanted)
         return;
@@ -319,16 +319,16 @@ void shares_give_calls(struct share_calls *calls, const struct runtime_request *
 /* ---- connections ---- */
 
 const char *shares_connect(struct shares *all, struct arena *arena, const struct rpc_request *rpc,
-                           struct share **seat)
+                           struct share **connection_share)
 {
     uint32_t max = limit_for(rpc, all->options.connections_max, SHARES_CONNECTIONS_DEFAULT);
-    if (max == 0 || *seat != NULL)
+    if (max == 0 || *connection_share != NULL)
         return NULL;
     struct share *s = ref(all, NULL, rpc);
     if (s == NULL)
         return NO_MEMORY;
     if (take(s, &s->connections_n, 1, max) == 1) {
-        *seat = s;
+        *connection_share = s;
         return NULL;
     }
     unref(s);
@@ -340,11 +340,11 @@ const char *shares_connect(struct shares *all, struct arena *arena, const struct
     return why != NULL ? why : NO_MEMORY;
 }
 
-void shares_disconnect(struct share **seat)
+void shares_disconnect(struct share **connection_share)
 {
-    if (*seat == NULL)
+    if (*connection_share == NULL)
         return;
-    atomic_fetch_sub(&(*seat)->connections_n, 1);
-    unref(*seat);
-    *seat = NULL;
+    atomic_fetch_sub(&(*connection_share)->connections_n, 1);
+    unref(*connection_share);
+    *connection_share = NULL;
 }

@@ -44,18 +44,18 @@ void shares_close(struct shares *shares);
 
 /* Counts the authorized calls of a request, and refuses those beyond the caller's share. A
  * transaction counts as the calls inside it. It refuses the last calls, so that a retry keeps their
- * order. seat: the connection's share, or NULL; it saves a table lookup. */
-void shares_take_calls(struct shares *shares, struct share *seat, struct runtime_request *request,
-                       struct share_calls *calls);
+ * order. connection_share: the connection's share, or NULL; it saves a table lookup. */
+void shares_take_calls(struct shares *shares, struct share *connection_share,
+                       struct runtime_request *request, struct share_calls *calls);
 /* Gives the calls back. Call it before the reply leaves, for the next call may come at once. */
 void shares_give_calls(struct share_calls *calls, const struct runtime_request *request);
 
 /* Counts a connection for the caller of the request, unless it is counted for somebody already.
- * *seat is NULL at first, and stays so for a caller without a limit. Returns NULL, or a refusal in
- * the arena. */
+ * *connection_share is NULL at first, and stays so for a caller without a limit. Returns NULL, or a
+ * refusal in the arena. */
 const char *shares_connect(struct shares *shares, struct arena *arena,
-                           const struct rpc_request *rpc, struct share **seat);
-/* Counts the connection no longer. *seat NULL is fine. */
-void shares_disconnect(struct share **seat);
+                           const struct rpc_request *rpc, struct share **connection_share);
+/* Counts the connection no longer. *connection_share NULL is fine. */
+void shares_disconnect(struct share **connection_share);
 
 #endif

@@ -302,13 +302,14 @@ static void count_for_user(struct rpc_exchange *e)
     struct shares *shares = c->server->options.shares;
     if (shares == NULL || e->rpc.proof == TROUPE_PROOF_NONE)
         return;
-    const char *why =
-        e->rpc.through.len > 0 ? NULL : shares_connect(shares, &e->arena, &e->rpc, &c->seat);
+    const char *why = e->rpc.through.len > 0
+                          ? NULL
+                          : shares_connect(shares, &e->arena, &e->rpc, &c->connection_share);
     for (size_t i = 0; why != NULL && i < r->reply.results_n; i++)
         runtime_request_refuse(r, i, TROUPE_RESOURCE_EXHAUSTED, why);
     if (why != NULL) /* not closed: clients would tell of a node that is gone, not of the cause */
         rpc__slot_yield(c);
-    shares_take_calls(shares, c->seat, r, &e->counted);
+    shares_take_calls(shares, c->connection_share, r, &e->counted);
 }
 
 /* Who may not call learns nothing of the kinds' messages. */

@@ -23,7 +23,7 @@ void rpc__conn_free(struct rpc_conn *c)
     if (c->in.capacity > RPC_IN_BYTES)
         rpc__large_give(c->server, c->in.capacity);
     free(c->in.data);
-    shares_disconnect(&c->seat);
+    shares_disconnect(&c->connection_share);
     auth_session_close(c->server->options.auth, c->session);
     pthread_mutex_destroy(&c->gate);
     pthread_mutex_destroy(&c->mu);

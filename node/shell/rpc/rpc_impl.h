@@ -71,9 +71,9 @@ struct rpc_conn {
     atomic_bool doubted;  /* see reauth.c */
     nng_time opened_ms;
 
-    char name[ACL_CALLER_BYTES];  /* see rpc__conn_name */
-    struct auth_session *session; /* NULL: no request has been checked yet */
-    struct share *seat;           /* for whom it is counted; NULL: nobody */
+    char name[ACL_CALLER_BYTES];    /* see rpc__conn_name */
+    struct auth_session *session;   /* NULL: no request has been checked yet */
+    struct share *connection_share; /* for whom it is counted; NULL: nobody */
 
     struct slot slot; /* under server.lock */
 

@@ -21,7 +21,7 @@ static void on_close(struct http_stream *http, void *data)
     (void)http;
     web__unwatch(s);
     web__free_origin(s->origin);
-    shares_disconnect(&s->seat);
+    shares_disconnect(&s->connection_share);
     list_remove(&s->link);
     free(s);
     if (--w->streams_n == 0 && atomic_load(&w->leave_ms) == 0)
@@ -100,7 +100,7 @@ static void begin(struct web_call *c, struct web_stream *s)
     if (s->http == NULL) { /* it was no valid handshake */
         list_remove(&s->link);
         web__free_origin(s->origin);
-        shares_disconnect(&s->seat);
+        shares_disconnect(&s->connection_share);
         free(s);
         return;
     }
@@ -128,7 +128,7 @@ void web__begin_stream(struct web_call *c)
 {
     struct web *w = c->job.web;
     struct web_stream *s = NULL;
-    struct share *seat = NULL;
+    struct share *connection_share = NULL;
     const char *why;
     if (c->route.what == GATEWAY_SOCKET)
         web__look_at_socket(c);
@@ -140,16 +140,16 @@ void web__begin_stream(struct web_call *c)
     } else if (is_kept_from(c)) {
         put_off(c, "too many anonymous streams on this node (http-streams-max): log in, or try "
                    "again later");
-    } else if ((why = shares_connect(w->security->shares, &c->arena, &c->route.rpc, &seat)) !=
-               NULL) {
+    } else if ((why = shares_connect(w->security->shares, &c->arena, &c->route.rpc,
+                                     &connection_share)) != NULL) {
         put_off(c, why);
     } else if ((s = calloc(1, sizeof *s)) == NULL ||
                (c->route.what == GATEWAY_SOCKET && (s->origin = web__new_origin(c)) == NULL)) {
         free(s);
-        shares_disconnect(&seat);
+        shares_disconnect(&connection_share);
         put_off(c, "the node has no memory left: try again later");
     } else {
-        s->seat = seat;
+        s->connection_share = connection_share;
         begin(c, s);
     }
     atomic_fetch_sub(&w->busy, 1);
@@ -260,7 +260,7 @@ static void look_at_token(struct web_stream *s)
     struct web_origin *o = s->origin;
     if (o->lost_n == 0 && !web__has_lost_token(s->web, o))
         return;
-    shares_disconnect(&s->seat);
+    shares_disconnect(&s->connection_share);
     o->lost_n += o->lost_n < LOST_LOOKS;
     if (o->token_ends_ms != 0 && o->calls_n == 0 && o->lost_n == LOST_LOOKS)
         http_stream_end(s->http);

@@ -102,9 +102,9 @@ struct web_stream {
     uint64_t renew_ms; /* when it ends if it has presence; UINT64_MAX: never */
     bool has_presence;
     struct http_client client;
-    struct web_origin *origin; /* of a WebSocket */
-    bool has_dev_login;        /* of the request that opened the stream */
-    struct share *seat;        /* for whom it is counted; NULL: nobody */
+    struct web_origin *origin;      /* of a WebSocket */
+    bool has_dev_login;             /* of the request that opened the stream */
+    struct share *connection_share; /* for whom it is counted; NULL: nobody */
 };
 
 /* What a WebSocket's messages need: the request that it came with, and its calls. */
