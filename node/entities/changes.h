@@ -14,7 +14,7 @@
 
 /* The direct calls (features.h) that the core makes only while their feature asks for them. */
 enum call_hook {
-    HOOK_ORDER = 1,   /* locks__intercept, asides__take_later_calls */
+    HOOK_ORDER = 1,   /* locks__intercept, wait_queues__take_later_calls */
     HOOK_PROFILE = 2, /* hot__note */
 };
 

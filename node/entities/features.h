@@ -175,7 +175,7 @@ extern const struct feature transactions_feature;
 /* Runs the context's message as a participant, or begins the transaction of $transaction if `run`
  * is NULL. Closes the context. */
 void locks__run(struct troupe_ctx *ctx, limit_run_cb run, enum entity_input input);
-/* Takes a message that must not run: one behind an aside, or a call that only loads its entity.
+/* Takes a message that must not run: one behind a wait queue, or a call that only loads its entity.
  * Returns whether it has. */
 bool locks__intercept(struct entities *es, struct entity *e, struct message *m,
                       enum entity_input input);
@@ -197,11 +197,11 @@ bool locks__is_for_tables(const struct entities *es, const struct message *m);
 void locks__spoil_with(struct troupe_ctx *ctx, struct rpc_error error);
 /* Detaches the lock of an entity that loses its state. */
 void lock__lose(struct entities *es, struct entity *e);
-/* Moves the messages of the mailbox that must not overtake an aside into it. */
-void asides__take_later_calls(struct entities *es, struct entity *e);
+/* Moves the messages of the mailbox that must not overtake a wait queue into it. */
+void wait_queues__take_later_calls(struct entities *es, struct entity *e);
 /* Ends the waits of a frozen partition's messages, which later ones would otherwise overtake at the
  * next owner. Returns false while a worker has a later call of one of them. */
-bool asides__return_partition(struct entities *es, uint32_t pid);
+bool wait_queues__return_partition(struct entities *es, uint32_t pid);
 /* Returns the error with which the running participant has to refuse, or NULL. */
 const struct rpc_error *locks__why_spoiled(const struct troupe_ctx *ctx);
 /* Returns whether a lock keeps a change made at or before since_ns out of the save queues. */

@@ -167,7 +167,7 @@ bool partition_save(struct entities *es, uint32_t pid)
 bool partition_rest(struct entities *es, uint32_t pid, uint64_t waited_ns)
 {
     const struct table *t = &es->partitions[pid];
-    bool quiet = asides__return_partition(es, pid);
+    bool quiet = wait_queues__return_partition(es, pid);
     if (waited_ns > 0)
         expire_all(es, t, waited_ns);
     partition_drop_stateless(es, pid); /* their messages wait for the partition */

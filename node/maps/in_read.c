@@ -8,7 +8,7 @@
 
 #include "node/maps/tables_in.h"
 
-enum { ASIDE_MS = 50 };
+enum { PAUSED_MS = 50 };
 
 static struct tables_kind *kind_of(const struct entities *es, const struct tables_reader *r)
 {
@@ -55,9 +55,9 @@ static void add(struct entities *es, struct tables_reader *r, struct entity *e)
     if (tables_in__stands(es, pid))
         id = arena_copy(&r->names, troupe_bytes(e->id, e->id_len));
     if (id.data == NULL) {
-        if (list_is_empty(&r->aside))
-            r->aside_ns = es->fx->now.mono_ns + ASIDE_MS * NS_PER_MS;
-        entity__enqueue(e, QUEUE_READ, &r->aside, false);
+        if (list_is_empty(&r->paused))
+            r->paused_ns = es->fx->now.mono_ns + PAUSED_MS * NS_PER_MS;
+        entity__enqueue(e, QUEUE_READ, &r->paused, false);
         return;
     }
     entity__await_rows(e, true);
@@ -116,8 +116,8 @@ void tables_in__flush(struct entities *es)
         tables_follow__tick(es);
     for (size_t i = 0; i < readers_n(es); i++) {
         struct tables_reader *r = reader_at(es, i);
-        if (es->fx->now.mono_ns >= r->aside_ns)
-            list_splice(&r->queue, &r->aside);
+        if (es->fx->now.mono_ns >= r->paused_ns)
+            list_splice(&r->queue, &r->paused);
         if (has_work(es, r) && slot_is_free(es->fx, &r->slot))
             begin(es, r);
     }
@@ -258,8 +258,8 @@ uint64_t tables_in__next_ns(const struct entities *es)
         const struct tables_reader *r = reader_at(es, i);
         uint64_t free_ns = slot_next_ns(es->fx, &r->slot, has_work(es, r));
         next = free_ns < next ? free_ns : next;
-        if (!list_is_empty(&r->aside) && r->aside_ns < next)
-            next = r->aside_ns;
+        if (!list_is_empty(&r->paused) && r->paused_ns < next)
+            next = r->paused_ns;
     }
     return next;
 }
@@ -287,7 +287,7 @@ int tables_in__init(struct entities *es)
         slot_init(&r->slot, done, es);
         arena_init(&r->names, 0, 0);
         list_init(&r->queue);
-        list_init(&r->aside);
+        list_init(&r->paused);
         r->kind = (uint8_t)(i / 2);
         r->again = i % 2 == 1;
         r->keys_max = es->self->config.load_keys_max;

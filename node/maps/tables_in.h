@@ -22,8 +22,8 @@ struct tables_reader {
     uint8_t kind;
     bool again; /* this reader rereads entities that have started */
     struct list queue;
-    struct list aside; /* entities whose partition is in doubt or being handed off */
-    uint64_t aside_ns; /* when `aside` returns to `queue` */
+    struct list paused; /* entities whose partition is in doubt or being handed off */
+    uint64_t paused_ns; /* when `paused` returns to `queue` */
 
     /* The current batch, allocated in `names`. */
     struct arena names;

@@ -93,8 +93,8 @@ void transaction__free(struct transaction *t)
 {
     INVARIANT(t->m == NULL);
     admission__forget(t);
-    if (t->aside != NULL)
-        aside_release(t->ts->entities, t->aside);
+    if (t->wait_queue != NULL)
+        wait_queue_release(t->ts->entities, t->wait_queue);
     for (uint32_t i = 0; i < t->parts_n; i++) {
         INVARIANT(t->parts[i]->p.lock == NULL && t->parts[i]->request == NULL);
         list_remove(&t->parts[i]->p.news);

@@ -76,7 +76,7 @@ static void clear_result(struct message *m)
         m->request->reply.results[m->index].sequence_from = 0;
 }
 
-/* Returns the message, with a clear result and out of any aside. */
+/* Returns the message, with a clear result and out of any wait queue. */
 static struct message *take_message(struct transaction *t)
 {
     struct message *m = transaction__take_message(t);
@@ -199,7 +199,7 @@ void ending__postpone(struct transaction *t, const struct part *part)
     m->restarts_n += m->restarts_n == 0;
     m->waits_since_ms = wait_clock_ms(ts);
     uint64_t until_ns = now_ns(ts) + UNAVAILABLE_MS * NS_PER_MS;
-    if (aside_postpone(ts->entities, m, until_ns)) {
+    if (wait_queue_postpone(ts->entities, m, until_ns)) {
         wake_at(ts, until_ns);
     } else {
         calls_park(ts->calls, m);

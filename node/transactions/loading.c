@@ -3,7 +3,8 @@
  *
  * So if something waits for one of its locks, the transaction *steps aside*: it rolls back, has its
  * other participants loaded, and begins again. Its message and those that must not overtake it wait
- * in an aside (node/transactions/entity/aside.c). A client's transaction does this before it runs.
+ * in a wait queue (node/transactions/entity/wait_queue.c). A client's transaction does this before
+ * it runs.
  *
  * A transaction steps aside again only if it has found more participants than the last time. One
  * whose participant is unloaded again, or differs in each run, waits with its locks instead. */
@@ -73,11 +74,11 @@ static bool should_step_aside(const struct transaction *t)
 
 /* ---- stepping aside ---- */
 
-/* Returns false if the message cannot wait in an aside. */
+/* Returns false if the message cannot wait in a wait queue. */
 static bool hold_aside(struct transaction *t)
 {
-    t->aside = aside_hold(t->ts->entities, t->m);
-    return t->aside != NULL;
+    t->wait_queue = wait_queue_hold(t->ts->entities, t->m);
+    return t->wait_queue != NULL;
 }
 
 /* The loads begin when the transaction next advances. */
@@ -85,7 +86,7 @@ static void begin_loads(struct transaction *t)
 {
     t->is_loading = true;
     t->m->loaded_parts_n = (uint8_t)t->parts_n;
-    aside_add(t->ts->entities, t->aside, t->m);
+    wait_queue_add(t->ts->entities, t->wait_queue, t->m);
     for (uint32_t i = 0; i < t->parts_n; i++) {
         struct part *part = t->parts[i];
         part->place = part->p.only_loads ? PART_UNSENT : PART_RELEASED;
@@ -114,8 +115,8 @@ bool loading__steps_aside(struct transaction *t)
 
 bool loading__goes_first(struct transaction *t)
 {
-    bool waits =
-        aside_is_ahead_of(t->ts->entities, t->m) || (loading__may_step_aside(t) && needs_load(t));
+    bool waits = wait_queue_is_ahead_of(t->ts->entities, t->m) ||
+                 (loading__may_step_aside(t) && needs_load(t));
     if (!waits || !hold_aside(t))
         return false;
     if (!calls_may_wait(t->ts->calls)) {

@@ -104,7 +104,7 @@ struct participant *request__begin(void *data, struct message *m, const char *en
                                    struct rpc_call *first)
 {
     struct transactions *ts = data;
-    if (!aside_is_ahead_of(ts->entities, m) && move_to_writer(ts, m))
+    if (!wait_queue_is_ahead_of(ts->entities, m) && move_to_writer(ts, m))
         return NULL;
     struct transaction *t = coordinator__begin(ts, FROM_CLIENT, m, entity);
     if (t == NULL) {

@@ -30,7 +30,7 @@ static void discard(struct transaction *t)
         participant_release(t->ts->entities, &t->parts[i]->p);
         remote__forget(t->parts[i]);
     }
-    if (t->has_letter && !t->is_loading) /* or else its aside has it */
+    if (t->has_letter && !t->is_loading) /* or else its wait queue has it */
         letter_free(letter_of(t->m));
     t->m = NULL;
     transaction__free(t);
@@ -56,7 +56,7 @@ void transactions_close(struct transactions *ts)
     discard_batches(ts, &ts->open);
     discard_batches(ts, &ts->sealed);
     if (ts->entities->locks != NULL)
-        asides_close(ts->entities);
+        wait_queues_close(ts->entities);
     remote__close(ts);
     for (size_t i = 0; i < TRANSACTION_FLIGHTS; i++)
         arena_close(&ts->flights[i].slot.arena);
@@ -162,7 +162,7 @@ void transactions_collect(struct transactions *ts)
     review_running(ts);
     if (take_news(ts))
         wake_at(ts, now_ns(ts)); /* for another review */
-    wake_at(ts, asides_return(ts->entities));
+    wake_at(ts, wait_queues_return(ts->entities));
     commit__flush(ts);
     remote__flush(ts);
 }

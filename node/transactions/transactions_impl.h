@@ -114,7 +114,7 @@ struct transaction {
     struct list line_link; /* with `awaited` */
     uint64_t idle_ns;      /* with `awaited`: when its locks were last seen to delay nothing */
 
-    struct aside *aside; /* has the message while is_loading; or NULL */
+    struct wait_queue *wait_queue; /* has the message while is_loading; or NULL */
 
     struct part *parts[RPC_TRANSACTION_CALLS_MAX];
     uint32_t parts_n;
@@ -275,8 +275,8 @@ void admission__review(struct transactions *ts);
 /* Returns whether the part is known to wait for its entity's load, or would if it were sent. */
 bool loading__is_needed(const struct part *part);
 bool loading__may_step_aside(const struct transaction *t);
-/* Makes a client's transaction wait before it runs, for loads or behind an aside. Returns whether
- * it does; it may be freed then. */
+/* Makes a client's transaction wait before it runs, for loads or behind a wait queue. Returns
+ * whether it does; it may be freed then. */
 bool loading__goes_first(struct transaction *t);
 /* Steps aside if the transaction should, and returns whether it has. */
 bool loading__steps_aside(struct transaction *t);

@@ -19,7 +19,7 @@ foreach(wrapped dedup_add dedup_look dedup_write entity__crash partition_drop en
     cluster_may_write doubt__begin lock_take_row lock_take_old_row lock_roll_back batch__seal batch__review
     invocations__answered plans__new_send
     archive_finish archive_write
-    aside_add conflicts__find remote__prepare dedup_trial__end undo__effects savepoint__merge
+    wait_queue_add conflicts__find remote__prepare dedup_trial__end undo__effects savepoint__merge
     savepoint_restore invocations__classes_of
     invocations__same_caller relay_ask tasks__renew_locked plans_roll_back
     plans_look receiving__knows plans_hold_sends plans_write_entries system__read planning__conclude

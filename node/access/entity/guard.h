@@ -60,7 +60,7 @@ void guard__put_access(const struct worker_entity *a, struct message *m, struct 
 
 /* ---- wait.c ---- */
 
-/* Keeps a call in an aside until the query is decided. Consumes m. */
+/* Keeps a call in a wait queue until the query is decided. Consumes m. */
 void guard__wait(struct entities *es, struct message *m, const struct access_query *q,
                  const char *rule);
 void guard__close(struct entities *es);

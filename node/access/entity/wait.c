@@ -1,6 +1,6 @@
-/* Calls that wait for their caller's roles. Such a call is in an aside
- * (transactions/entity/aside.c), so its entity serves others meanwhile, and the later calls of its
- * request stay behind it. */
+/* Calls that wait for their caller's roles. Such a call is in a wait queue
+ * (transactions/entity/wait_queue.c), so its entity serves others meanwhile, and the later calls of
+ * its request stay behind it. */
 #include <stdlib.h>
 
 #include "node/access/entity/guard.h"
@@ -11,7 +11,7 @@ struct role_wait {
     struct list link;            /* in entities.role_waits */
     struct entities *es;
     struct message *m;
-    struct aside *aside;
+    struct wait_queue *wait_queue;
     const char *rule; /* a declaration lives as long as the node */
     struct access_query query;
     uint8_t data[]; /* the query's bytes */
@@ -23,7 +23,7 @@ static void let_go(struct message *m)
     m->waiter = NULL;
     list_remove(&w->waiter.link);
     list_remove(&w->link);
-    aside_release(w->es, w->aside);
+    wait_queue_release(w->es, w->wait_queue);
     free(w);
 }
 
@@ -56,15 +56,15 @@ void guard__wait(struct entities *es, struct message *m, const struct access_que
 {
     INVARIANT(m->waiter == NULL);
     struct role_wait *w = malloc(sizeof *w + q->kind.len + q->id.len + q->caller.len);
-    struct aside *aside =
-        w != NULL && calls_may_wait(es->calls) ? aside_hold_for_roles(es, m) : NULL;
-    if (aside == NULL) {
+    struct wait_queue *wait_queue =
+        w != NULL && calls_may_wait(es->calls) ? wait_queue_hold_for_roles(es, m) : NULL;
+    if (wait_queue == NULL) {
         free(w);
         message_shed(es->calls, m, "too many calls are already waiting: retry later");
         return;
     }
     *w = (struct role_wait){
-        .waiter.wake = wake, .es = es, .m = m, .aside = aside, .rule = rule, .query = *q};
+        .waiter.wake = wake, .es = es, .m = m, .wait_queue = wait_queue, .rule = rule, .query = *q};
     uint8_t *at = w->data;
     keep(&at, &w->query.kind);
     keep(&at, &w->query.id);
@@ -73,7 +73,7 @@ void guard__wait(struct entities *es, struct message *m, const struct access_que
     list_init(&w->waiter.link);
     list_init(&w->link);
     list_push(&es->guard->waits, &w->link);
-    aside_add(es, aside, m);
+    wait_queue_add(es, wait_queue, m);
     m->ran_at = 0;
     m->waiter = &message_waiter;
     m->kept_in = w;
@@ -88,7 +88,7 @@ void guard__close(struct entities *es)
     for (struct list *l = es->guard->waits.next, *next; l != &es->guard->waits; l = next) {
         struct role_wait *w = LIST_ENTRY(l, struct role_wait, link);
         next = l->next;
-        aside_release(es, w->aside);
+        wait_queue_release(es, w->wait_queue);
         free(w);
     }
 }

@@ -71,7 +71,7 @@ void mailbox__return(struct entities *es, struct entity *e)
 {
     subscriber__miss_waiting(es, e); /* later events would overtake them */
     if ((es->hooks & HOOK_ORDER) != 0)
-        asides__take_later_calls(es, e);
+        wait_queues__take_later_calls(es, e);
     mailbox__reroute(es, &e->mailbox);
 }
 

@@ -11,7 +11,7 @@ static int init(struct entities *es)
     list_init(&locks->all);
     list_init(&locks->news);
     list_init(&locks->ready);
-    list_init(&locks->all_asides);
+    list_init(&locks->all_wait_queues);
     return 0;
 }
 

@@ -16,7 +16,7 @@
 
 #include "node/entities/entities.h"
 
-struct aside;
+struct wait_queue;
 struct entity_lock;
 struct transaction_batch;
 
@@ -140,17 +140,17 @@ struct lock_owner {
                                          struct rpc_call *first);
 };
 
-enum { ASIDE_BUCKETS = 1024 };
+enum { WAIT_QUEUE_BUCKETS = 1024 };
 
 /* The node's state (es->locks). */
 struct locks {
     struct lock_owner owner;
     struct list all;   /* oldest first */
     struct list news;  /* participants whose state has changed */
-    struct list ready; /* asides that no transaction holds */
-    struct aside *asides[ASIDE_BUCKETS];
-    struct list all_asides;      /* oldest first: the order of the buckets depends on addresses */
-    uint32_t locked_n, asides_n; /* entities that are locked; asides */
+    struct list ready; /* wait queues that no transaction holds */
+    struct wait_queue *wait_queues[WAIT_QUEUE_BUCKETS];
+    struct list all_wait_queues; /* oldest first: the order of the buckets depends on addresses */
+    uint32_t locked_n, wait_queues_n; /* entities that are locked; wait queues */
     uint64_t waits_n, wait_ns;
 };
 
@@ -287,31 +287,31 @@ void locks_restart(struct entities *es, struct message *m);
 void locks_retry_reminder(struct entities *es, const struct store_key *entity, uint64_t plan,
                           enum reminder_retry how, uint8_t restarts_n, const char *why);
 
-/* ---- messages whose transaction waits for loads (aside.c) ---- */
+/* ---- messages whose transaction waits for loads (wait_queue.c) ---- */
 
 /* Returns false if the call's entity, which this node owns, has to wait for the store before it can
  * run anything. */
 bool locks_is_loaded(const struct entities *es, const struct rpc_call *call, uint64_t hash);
 /* Returns whether other messages are waiting in the mailbox of the message's entity. */
 bool locks_has_other_work(const struct entities *es, const struct message *m);
-/* Returns the aside that the message must not overtake, or else a new one, or NULL if out of
- * memory. Its messages stay there until aside_release. */
-struct aside *aside_hold(struct entities *es, const struct message *m);
+/* Returns the wait queue that the message must not overtake, or else a new one, or NULL if out of
+ * memory. Its messages stay there until wait_queue_release. */
+struct wait_queue *wait_queue_hold(struct entities *es, const struct message *m);
 /* The same for a message that waits for its caller's roles. */
-struct aside *aside_hold_for_roles(struct entities *es, const struct message *m);
+struct wait_queue *wait_queue_hold_for_roles(struct entities *es, const struct message *m);
 /* Appends the message, which can keep its waiter. Requires calls_may_wait. */
-void aside_add(struct entities *es, struct aside *a, struct message *m);
-void aside_release(struct entities *es, struct aside *a);
+void wait_queue_add(struct entities *es, struct wait_queue *a, struct message *m);
+void wait_queue_release(struct entities *es, struct wait_queue *a);
 /* Keeps the message and the later calls of its batch aside until that time. Returns false, and does
  * nothing, if it is in no batch or memory is short. */
-bool aside_postpone(struct entities *es, struct message *m, uint64_t until_ns);
-/* Returns whether the message has to wait in an aside, behind an earlier one of its source. */
-bool aside_is_ahead_of(const struct entities *es, const struct message *m);
-/* Gives the messages of released asides back to their entities. Returns when the next turn is due:
- * now if there were any. */
-uint64_t asides_return(struct entities *es);
-/* Frees all asides, which must be released, with their letters. */
-void asides_close(struct entities *es);
+bool wait_queue_postpone(struct entities *es, struct message *m, uint64_t until_ns);
+/* Returns whether the message has to wait in a wait queue, behind an earlier one of its source. */
+bool wait_queue_is_ahead_of(const struct entities *es, const struct message *m);
+/* Gives the messages of released wait queues back to their entities. Returns when the next turn is
+ * due: now if there were any. */
+uint64_t wait_queues_return(struct entities *es);
+/* Frees all wait queues, which must be released, with their letters. */
+void wait_queues_close(struct entities *es);
 
 /* ---- the node ---- */
 

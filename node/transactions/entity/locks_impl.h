@@ -32,13 +32,13 @@ static inline struct participant *message_participant(const struct message *m)
     return LIST_ENTRY(((const struct letter *)(const void *)m)->owner, struct participant, owner);
 }
 
-/* ---- aside.c ---- */
+/* ---- wait_queue.c ---- */
 
 /* Returns whether a worker may get the message now. */
 bool locks__may_send(const struct entities *es, const struct message *m);
-/* Puts a restarted message in front of the aside that has later messages of its source. Returns
- * false if there is none. */
-bool aside__takes_restart(struct entities *es, struct message *m);
+/* Puts a restarted message in front of the wait queue that has later messages of its source.
+ * Returns false if there is none. */
+bool wait_queue__takes_restart(struct entities *es, struct message *m);
 
 /* ---- lock.c ---- */
 

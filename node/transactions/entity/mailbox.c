@@ -280,7 +280,7 @@ void locks_restart(struct entities *es, struct message *m)
 {
     if (locks__is_for_tables(es, m)) /* the next run decides again whether it is a transaction */
         m->transaction = 0;
-    if (aside__takes_restart(es, m))
+    if (wait_queue__takes_restart(es, m))
         return;
     struct entity *e = table_find(&es->partitions[m->pid], m->hash, m->kind, message_id(m));
     /* If the partition waits, the entity's next turn returns the whole mailbox, in order. */

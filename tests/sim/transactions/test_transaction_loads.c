@@ -101,7 +101,7 @@ static void single_forwarded_calls_load_side_by_side(void **state)
     assert_in_range(trips(), 1, 3);
 }
 
-/* With so many requests, some share a bucket in the table of asides. */
+/* With so many requests, some share a bucket in the table of wait queues. */
 static void reads_pass_a_crowd_that_waits_for_loads(void **state)
 {
     static struct testcluster_peer *reads[CROWD_MAX / 2];
@@ -287,7 +287,7 @@ static void a_node_stops_while_calls_wait_for_loads(void **state)
     assert_true(testcluster_until(&t, is_down, 0, 5000));
 }
 
-static void a_stopping_node_refuses_calls_that_leave_an_aside(void **state)
+static void a_stopping_node_refuses_calls_that_leave_a_wait_queue(void **state)
 {
     struct rpc_call calls[] = {adds(0), wallet_call(ann, "plain", "add 1")};
     make_loads_take(5 * TRIP_MS);
@@ -298,8 +298,8 @@ static void a_stopping_node_refuses_calls_that_leave_an_aside(void **state)
     assert_in_range(trips(), 0, 5);
 }
 
-/* Sends calls that log "abcd" through node n, and returns when they are in an aside. They have no
- * request ids, which would hide a second run. */
+/* Sends calls that log "abcd" through node n, and returns when they are in a wait queue. They have
+ * no request ids, which would hide a second run. */
 static struct testcluster_peer *put_a_batch_aside(uint32_t n, const char *far)
 {
     struct rpc_call calls[] = {wallet_call(ann, "run", TEXT("log a; also %s (add 1)", far)),
@@ -337,13 +337,13 @@ static void leave_during_loads(void (*leave)(struct testcluster *tc, uint32_t n)
     }
 }
 
-static void calls_in_an_aside_run_once_when_their_partition_moves(void **state)
+static void calls_in_a_wait_queue_run_once_when_their_partition_moves(void **state)
 {
     leave_during_loads(drain, 0);
     leave_during_loads(drain, 1);
 }
 
-static void calls_in_an_aside_run_once_when_their_node_stops(void **state)
+static void calls_in_a_wait_queue_run_once_when_their_node_stops(void **state)
 {
     leave_during_loads(testcluster_stop, 0);
     leave_during_loads(testcluster_stop, 1);
@@ -374,9 +374,9 @@ int main(void)
         WALLETS(a_batch_that_may_not_wait_is_shed),
         WALLETS(a_transaction_that_may_not_wait_keeps_its_locks),
         ON_NODES(1, a_node_stops_while_calls_wait_for_loads),
-        ON_NODES(1, a_stopping_node_refuses_calls_that_leave_an_aside),
-        WALLETS(calls_in_an_aside_run_once_when_their_partition_moves),
-        WALLETS(calls_in_an_aside_run_once_when_their_node_stops),
+        ON_NODES(1, a_stopping_node_refuses_calls_that_leave_a_wait_queue),
+        WALLETS(calls_in_a_wait_queue_run_once_when_their_partition_moves),
+        WALLETS(calls_in_a_wait_queue_run_once_when_their_node_stops),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

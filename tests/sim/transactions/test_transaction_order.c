@@ -45,7 +45,7 @@ static void an_entitys_messages_keep_their_order(void **state)
     assert_reply(call(0, ann, "entries", ""), "abc");
 }
 
-/* Leaves ann's cast "log a" in an aside for so long. */
+/* Leaves ann's cast "log a" in a wait queue for so long. */
 static void put_a_cast_aside(uint64_t ms)
 {
     make_loads_take(ms);
@@ -102,8 +102,8 @@ static void an_entity_that_is_loaded_again_keeps_the_order(void **state)
     assert_reply(call(0, ann, "entries", ""), "ab");
 }
 
-/* The first call's commit is lost while the others are in an aside. */
-static void a_call_that_restarts_stays_ahead_of_the_aside(void **state)
+/* The first call's commit is lost while the others are in a wait queue. */
+static void a_call_that_restarts_stays_ahead_of_the_wait_queue(void **state)
 {
     struct rpc_call calls[] = {
         wallet_call(ann, "run", TEXT("log a; also %s (add 1)", bob)),
@@ -118,7 +118,7 @@ static void a_call_that_restarts_stays_ahead_of_the_aside(void **state)
     assert_reply(call(0, ann, "entries", ""), "abc");
 }
 
-static void a_postponed_cast_stays_ahead_of_the_aside(void **state)
+static void a_postponed_cast_stays_ahead_of_the_wait_queue(void **state)
 {
     const char *first = TEXT("cast %s (log a; also %s (add 1))", ann, bob);
     const char *second = TEXT("cast %s (log b; also far (add 1))", ann);
@@ -157,9 +157,9 @@ static void a_batch_keeps_its_order_while_a_participant_is_unreachable(void **st
     assert_reply(call(0, ann, "entries", ""), "Xab");
 }
 
-static bool has_aside(struct testcluster *tc, uint32_t n)
+static bool has_wait_queue(struct testcluster *tc, uint32_t n)
 {
-    return tc->nodes[n].rt->entities.locks->asides_n > 0;
+    return tc->nodes[n].rt->entities.locks->wait_queues_n > 0;
 }
 
 static void assert_only_a_batch_waits_aside(uint32_t through)
@@ -169,14 +169,14 @@ static void assert_only_a_batch_waits_aside(uint32_t through)
                                    wallet_call(ann, "balance", "")};
         t.nodes[1].refuses = TROUPE_UNAVAILABLE;
         struct testcluster_peer *request = testcluster_begin(&t, through, calls, n, CALL_MS);
-        assert_int_equal(testcluster_until(&t, has_aside, 0, 500), n > 1);
+        assert_int_equal(testcluster_until(&t, has_wait_queue, 0, 500), n > 1);
         t.nodes[1].refuses = TROUPE_OK;
         assert_reply(finish(request), "100");
         testcluster_run(&t, 10); /* the next outage must not refuse bob's Finish */
     }
 }
 
-static void only_a_batch_waits_in_an_aside_during_an_outage(void **state)
+static void only_a_batch_waits_in_a_wait_queue_during_an_outage(void **state)
 {
     assert_only_a_batch_waits_aside(2);
     assert_only_a_batch_waits_aside(0);
@@ -312,7 +312,7 @@ static void a_participants_call_does_not_wait(void **state)
     assert_int_equal(trips(), 0);
 }
 
-static void a_handoff_of_another_partition_leaves_the_aside(void **state)
+static void a_handoff_of_another_partition_leaves_the_wait_queue(void **state)
 {
     put_a_cast_aside(5 * TRIP_MS);
     partition_rest(&t.nodes[0].rt->entities, entity_pid("wallet", ann) ^ 1, 0);
@@ -320,7 +320,7 @@ static void a_handoff_of_another_partition_leaves_the_aside(void **state)
     assert_int_equal(trips(), 0);
 }
 
-static void a_cast_that_joins_an_aside_does_not_split_a_commit(void **state)
+static void a_cast_that_joins_a_wait_queue_does_not_split_a_commit(void **state)
 {
     put_a_cast_aside(9 * TRIP_MS);
     t.save_ns = TRIP_MS * TESTCLUSTER_MS;
@@ -334,7 +334,7 @@ static void a_cast_that_joins_an_aside_does_not_split_a_commit(void **state)
     assert_int_equal(commits_n, 1);
 }
 
-static void entities_with_the_same_hash_share_no_aside(void **state)
+static void entities_with_the_same_hash_share_no_wait_queue(void **state)
 {
     struct rpc_call calls[] = {wallet_call("twin1", "run", "add 1; also far (add 1)"),
                                wallet_call("twin1", "plain", "add 10"),
@@ -347,7 +347,7 @@ static void entities_with_the_same_hash_share_no_aside(void **state)
     assert_string_equal(balance(0, "twin2"), "1101");
 }
 
-static void kinds_with_the_same_hash_share_no_aside(void **state)
+static void kinds_with_the_same_hash_share_no_wait_queue(void **state)
 {
     static struct troupe_kind purse_kind;
     static const struct troupe_kind *const both[] = {&wallet_kind, &purse_kind};
@@ -366,7 +366,7 @@ static void kinds_with_the_same_hash_share_no_aside(void **state)
     assert_string_equal(balance(0, "twin1"), "11");
 }
 
-static void a_cast_in_an_aside_does_not_recreate_a_purged_entity(void **state)
+static void a_cast_in_a_wait_queue_does_not_recreate_a_purged_entity(void **state)
 {
     put_a_cast_aside(5 * TRIP_MS);
     assert_int_equal(call(0, ann, "$purge", "").status, TROUPE_OK);
@@ -383,11 +383,11 @@ int main(void)
         ON_NODES(3, a_handoff_keeps_the_order),
         ON_NODES(3, a_stop_keeps_the_order),
         ON_NODES(1, an_entity_that_is_loaded_again_keeps_the_order),
-        ON_NODES(1, a_call_that_restarts_stays_ahead_of_the_aside),
-        ON_NODES(1, a_postponed_cast_stays_ahead_of_the_aside),
+        ON_NODES(1, a_call_that_restarts_stays_ahead_of_the_wait_queue),
+        ON_NODES(1, a_postponed_cast_stays_ahead_of_the_wait_queue),
         ON_NODES(3, a_batch_that_is_forwarded_in_pieces_keeps_its_order),
         ON_NODES(2, a_batch_keeps_its_order_while_a_participant_is_unreachable),
-        ON_NODES(3, only_a_batch_waits_in_an_aside_during_an_outage),
+        ON_NODES(3, only_a_batch_waits_in_a_wait_queue_during_an_outage),
         ON_NODES(3, a_batch_keeps_its_order_if_its_partition_freezes_during_an_attempt),
         ON_NODES(2, a_call_that_restarts_in_a_frozen_partition_stays_first),
         ON_NODES(2, a_forwarded_batch_holds_up_no_other_request),
@@ -396,11 +396,11 @@ int main(void)
         ON_1_AND_3_NODES(a_transaction_that_begins_with_a_read_keeps_its_place),
         ON_NODES(1, a_reply_does_not_wait),
         ON_NODES(1, a_participants_call_does_not_wait),
-        ON_NODES(1, a_handoff_of_another_partition_leaves_the_aside),
-        ON_NODES(1, a_cast_that_joins_an_aside_does_not_split_a_commit),
-        ON_NODES(1, entities_with_the_same_hash_share_no_aside),
-        WALLETS(kinds_with_the_same_hash_share_no_aside),
-        ON_NODES(1, a_cast_in_an_aside_does_not_recreate_a_purged_entity),
+        ON_NODES(1, a_handoff_of_another_partition_leaves_the_wait_queue),
+        ON_NODES(1, a_cast_that_joins_a_wait_queue_does_not_split_a_commit),
+        ON_NODES(1, entities_with_the_same_hash_share_no_wait_queue),
+        WALLETS(kinds_with_the_same_hash_share_no_wait_queue),
+        ON_NODES(1, a_cast_in_a_wait_queue_does_not_recreate_a_purged_entity),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -87,12 +87,12 @@ bool combined__excuses(struct world *w, const struct order *o, enum excuse excus
     return excuse_if(w, excuse, o->timeline != w->timeline);
 }
 
-WRAP(void, aside_add, (struct entities * es, struct aside *a, struct message *m))
+WRAP(void, wait_queue_add, (struct entities * es, struct wait_queue *a, struct message *m))
 {
     if (m->waiter != NULL && /* a call that waits for roles has none yet */
         troupe_bytes_equal(es->kinds->all[m->kind].name, troupe_bytes_of(member_kind.name)))
         the_world->stats.combined.stepped_aside++;
-    __real_aside_add(es, a, m);
+    __real_wait_queue_add(es, a, m);
 }
 
 void combined_print(const struct world *w)

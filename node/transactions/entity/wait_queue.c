@@ -4,7 +4,7 @@
  *
  * Other callers may overtake such a message, but the *later calls* of its source may not: those of
  * the same request, or, if an entity has sent it, the calls and casts of all entities. They join
- * its *aside* when their turn comes, without running. All return to the front of the mailbox
+ * its *wait queue* when their turn comes, without running. All return to the front of the mailbox
  * together.
  *
  * An entity's message that waits for roles holds back less, because the parent that has those roles
@@ -27,11 +27,11 @@ struct source {
 };
 
 /* Heap-allocated. Does not keep its entity in memory. */
-struct aside {
-    struct aside *next;   /* in its bucket */
-    struct list link;     /* in locks.all_asides */
-    struct list ready;    /* in locks.ready while waits_n is 0 */
-    struct list messages; /* of one entity, in their order */
+struct wait_queue {
+    struct wait_queue *next; /* in its bucket */
+    struct list link;        /* in locks.all_wait_queues */
+    struct list ready;       /* in locks.ready while waits_n is 0 */
+    struct list messages;    /* of one entity, in their order */
     struct source source;
     uint64_t until_ns; /* the messages stay at least until then */
     uint32_t bucket;
@@ -72,46 +72,46 @@ static struct source source_for_roles(const struct message *m)
 static uint32_t bucket_of(const struct message *m, struct source source)
 {
     uint64_t mixed = (m->hash ^ source.id) * UINT64_C(0x9E3779B97F4A7C15);
-    return (uint32_t)(mixed >> 32) % ASIDE_BUCKETS;
+    return (uint32_t)(mixed >> 32) % WAIT_QUEUE_BUCKETS;
 }
 
-static bool is_for_entity_of(const struct aside *a, const struct message *m)
+static bool is_for_entity_of(const struct wait_queue *a, const struct message *m)
 {
     const struct message *first = list_is_empty(&a->messages) ? NULL : message_at(a->messages.next);
     return first != NULL && m->hash == first->hash && m->kind == first->kind &&
            troupe_bytes_equal(message_id(m), message_id(first));
 }
 
-static struct aside *find_of(const struct entities *es, const struct message *m,
-                             struct source source)
+static struct wait_queue *find_of(const struct entities *es, const struct message *m,
+                                  struct source source)
 {
-    struct aside *a = es->locks->asides[bucket_of(m, source)];
+    struct wait_queue *a = es->locks->wait_queues[bucket_of(m, source)];
     while (a != NULL &&
            (a->source.type != source.type || a->source.id != source.id || !is_for_entity_of(a, m)))
         a = a->next;
     return a;
 }
 
-/* Returns the aside that the message must not overtake, or NULL. Events, replies and the calls of
- * participants have no order relative to calls. */
-static struct aside *find(const struct entities *es, const struct message *m)
+/* Returns the wait queue that the message must not overtake, or NULL. Events, replies and the calls
+ * of participants have no order relative to calls. */
+static struct wait_queue *find(const struct entities *es, const struct message *m)
 {
-    if (es->locks->asides_n == 0 || m->type == MESSAGE_EVENT || m->type == MESSAGE_REPLY ||
+    if (es->locks->wait_queues_n == 0 || m->type == MESSAGE_EVENT || m->type == MESSAGE_REPLY ||
         message_participant(m) != NULL)
         return NULL;
-    struct aside *a = message_is_of_entity(m) ? find_of(es, m, source_for_roles(m)) : NULL;
+    struct wait_queue *a = message_is_of_entity(m) ? find_of(es, m, source_for_roles(m)) : NULL;
     return a != NULL ? a : find_of(es, m, source_of(m));
 }
 
-static void destroy(struct entities *es, struct aside *a)
+static void destroy(struct entities *es, struct wait_queue *a)
 {
-    struct aside **at = &es->locks->asides[a->bucket];
+    struct wait_queue **at = &es->locks->wait_queues[a->bucket];
     while (*at != a)
         at = &(*at)->next;
     *at = a->next;
     list_remove(&a->link);
     list_remove(&a->ready);
-    entities__set_hook(es, HOOK_ORDER, --es->locks->asides_n > 0);
+    entities__set_hook(es, HOOK_ORDER, --es->locks->wait_queues_n > 0);
     free(a);
 }
 
@@ -123,19 +123,20 @@ bool locks_has_other_work(const struct entities *es, const struct message *m)
     return e != NULL && e->mailbox_n > 0;
 }
 
-/* Holds the aside `a`, or a new one of that source if `a` is NULL. */
-static struct aside *hold(struct entities *es, const struct message *m, struct aside *a,
-                          struct source source)
+/* Holds the wait queue `a`, or a new one of that source if `a` is NULL. */
+static struct wait_queue *hold(struct entities *es, const struct message *m, struct wait_queue *a,
+                               struct source source)
 {
     if (a == NULL && (a = malloc(sizeof *a)) != NULL) {
         uint32_t bucket = bucket_of(m, source);
-        *a = (struct aside){.next = es->locks->asides[bucket], .source = source, .bucket = bucket};
+        *a = (struct wait_queue){
+            .next = es->locks->wait_queues[bucket], .source = source, .bucket = bucket};
         list_init(&a->ready);
         list_init(&a->messages);
-        es->locks->asides[bucket] = a;
+        es->locks->wait_queues[bucket] = a;
         list_init(&a->link);
-        list_push(&es->locks->all_asides, &a->link);
-        es->locks->asides_n++;
+        list_push(&es->locks->all_wait_queues, &a->link);
+        es->locks->wait_queues_n++;
         entities__set_hook(es, HOOK_ORDER, true);
     }
     if (a != NULL) {
@@ -145,23 +146,23 @@ static struct aside *hold(struct entities *es, const struct message *m, struct a
     return a;
 }
 
-struct aside *aside_hold(struct entities *es, const struct message *m)
+struct wait_queue *wait_queue_hold(struct entities *es, const struct message *m)
 {
     return hold(es, m, find(es, m), source_of(m));
 }
 
-struct aside *aside_hold_for_roles(struct entities *es, const struct message *m)
+struct wait_queue *wait_queue_hold_for_roles(struct entities *es, const struct message *m)
 {
     return hold(es, m, find(es, m), source_for_roles(m));
 }
 
-void aside_add(struct entities *es, struct aside *a, struct message *m)
+void wait_queue_add(struct entities *es, struct wait_queue *a, struct message *m)
 {
     INVARIANT(a->waits_n > 0 && calls_may_wait(es->calls));
     message_wait(es->calls, m, &a->messages);
 }
 
-void aside_release(struct entities *es, struct aside *a)
+void wait_queue_release(struct entities *es, struct wait_queue *a)
 {
     INVARIANT(a->waits_n > 0);
     if (--a->waits_n == 0)
@@ -176,40 +177,41 @@ static bool is_in_batch(const struct message *m)
     return source.type == SOURCE_REQUEST && m->request->rpc->calls_n > 1;
 }
 
-/* An aside returns to the front of the mailbox, so many of them could starve other calls during an
- * outage. Only batches need one. The messages of entities share one source, which must not stand
+/* A wait queue returns to the front of the mailbox, so many of them could starve other calls during
+ * an outage. Only batches need one. The messages of entities share one source, which must not stand
  * still for a whole outage. */
-bool aside_postpone(struct entities *es, struct message *m, uint64_t until_ns)
+bool wait_queue_postpone(struct entities *es, struct message *m, uint64_t until_ns)
 {
-    struct aside *a = is_in_batch(m) || find(es, m) != NULL ? aside_hold(es, m) : NULL;
+    struct wait_queue *a = is_in_batch(m) || find(es, m) != NULL ? wait_queue_hold(es, m) : NULL;
     if (a == NULL)
         return false;
     a->until_ns = until_ns;
     message_wait(es->calls, m, a->messages.next);
-    aside_release(es, a);
+    wait_queue_release(es, a);
     return true;
 }
 
 /* ---- later calls ---- */
 
-bool aside_is_ahead_of(const struct entities *es, const struct message *m)
+bool wait_queue_is_ahead_of(const struct entities *es, const struct message *m)
 {
     return find(es, m) != NULL;
 }
 
 /* A client's transaction lists its participants, so they can be loaded during the same wait. Only
- * while the first message waits for its own, or a stream of them could hold the aside for ever. */
-static bool loads_ahead(const struct aside *a, const struct message *m)
+ * while the first message waits for its own, or a stream of them could hold the wait queue for
+ * ever. */
+static bool loads_ahead(const struct wait_queue *a, const struct message *m)
 {
     const struct waiter *waiter = message_at(a->messages.next)->waiter;
     return m->type == MESSAGE_REQUEST && m->method == METHOD_TRANSACTION &&
            m->loaded_parts_n == 0 && waiter != NULL && waiter->what == KEPT_FOR_COMMIT;
 }
 
-/* Returns whether the message has joined an aside. */
+/* Returns whether the message has joined a wait queue. */
 static bool defer(struct entities *es, struct message *m)
 {
-    struct aside *a = find(es, m);
+    struct wait_queue *a = find(es, m);
     if (a == NULL || loads_ahead(a, m))
         return false;
     message_wait(es->calls, m, &a->messages);
@@ -238,11 +240,11 @@ bool locks__may_send(const struct entities *es, const struct message *m)
     return p != NULL ? !p->only_loads : find(es, m) == NULL;
 }
 
-void asides__take_later_calls(struct entities *es, struct entity *e)
+void wait_queues__take_later_calls(struct entities *es, struct entity *e)
 {
     for (struct list *l = e->mailbox.next, *next; l != &e->mailbox; l = next) {
         struct message *m = message_at(l);
-        struct aside *a = m->detached ? NULL : find(es, m);
+        struct wait_queue *a = m->detached ? NULL : find(es, m);
         next = l->next;
         if (a == NULL)
             continue;
@@ -251,9 +253,9 @@ void asides__take_later_calls(struct entities *es, struct entity *e)
     }
 }
 
-bool aside__takes_restart(struct entities *es, struct message *m)
+bool wait_queue__takes_restart(struct entities *es, struct message *m)
 {
-    struct aside *a = find(es, m);
+    struct wait_queue *a = find(es, m);
     if (a != NULL)
         message_wait(es->calls, m, a->messages.next);
     return a != NULL;
@@ -263,7 +265,7 @@ bool aside__takes_restart(struct entities *es, struct message *m)
 
 /* Nothing can be put in front of a message that a worker has. */
 static bool has_later_call_at_worker(const struct entities *es, struct entity *e,
-                                     const struct aside *a)
+                                     const struct wait_queue *a)
 {
     const struct list *end = invocations__first_unsent(es, e);
     for (const struct list *l = e->mailbox.next; l != end; l = l->next) {
@@ -273,8 +275,8 @@ static bool has_later_call_at_worker(const struct entities *es, struct entity *e
     return false;
 }
 
-/* Returns false while a worker has a later call of the aside. */
-static bool return_messages(struct entities *es, struct aside *a)
+/* Returns false while a worker has a later call of the wait queue. */
+static bool return_messages(struct entities *es, struct wait_queue *a)
 {
     if (list_is_empty(&a->messages))
         return true;
@@ -288,20 +290,20 @@ static bool return_messages(struct entities *es, struct aside *a)
         return true;
     }
     if (is_active) /* the mailbox may have later calls */
-        asides__take_later_calls(es, e);
+        wait_queues__take_later_calls(es, e);
     else if (e != NULL)
         mailbox__return(es, e);
     mailbox__reroute(es, &a->messages);
     return true;
 }
 
-uint64_t asides_return(struct entities *es)
+uint64_t wait_queues_return(struct entities *es)
 {
     uint64_t now_ns = es->fx->now.mono_ns, next_ns = UINT64_MAX;
     struct list *ready = &es->locks->ready;
     /* The last one first, so that the first one ends up in front. */
     for (struct list *l = ready->prev, *prev; l != ready; l = prev) {
-        struct aside *a = LIST_ENTRY(l, struct aside, ready);
+        struct wait_queue *a = LIST_ENTRY(l, struct wait_queue, ready);
         prev = l->prev;
         if (now_ns < a->until_ns) {
             next_ns = a->until_ns < next_ns ? a->until_ns : next_ns;
@@ -313,29 +315,29 @@ uint64_t asides_return(struct entities *es)
     return next_ns;
 }
 
-/* The asides themselves stay until their transactions have noticed. */
-bool asides__return_partition(struct entities *es, uint32_t pid)
+/* The wait queues themselves stay until their transactions have noticed. */
+bool wait_queues__return_partition(struct entities *es, uint32_t pid)
 {
-    if (es->locks->asides_n == 0)
+    if (es->locks->wait_queues_n == 0)
         return true;
     bool returned = true;
-    struct list *all = &es->locks->all_asides;
+    struct list *all = &es->locks->all_wait_queues;
     for (struct list *l = all->prev; l != all; l = l->prev) { /* the oldest ends up in front */
-        struct aside *a = LIST_ENTRY(l, struct aside, link);
+        struct wait_queue *a = LIST_ENTRY(l, struct wait_queue, link);
         if (!list_is_empty(&a->messages) && message_at(a->messages.next)->pid == pid)
             returned &= return_messages(es, a);
     }
     return returned;
 }
 
-void asides_close(struct entities *es)
+void wait_queues_close(struct entities *es)
 {
     struct list *ready = &es->locks->ready;
     for (struct list *l = ready->next, *next; l != ready; l = next) {
-        struct aside *a = LIST_ENTRY(l, struct aside, ready);
+        struct wait_queue *a = LIST_ENTRY(l, struct wait_queue, ready);
         next = l->next;
         letters_free(&a->messages);
         destroy(es, a);
     }
-    INVARIANT(es->locks->asides_n == 0);
+    INVARIANT(es->locks->wait_queues_n == 0);
 }
