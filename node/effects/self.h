@@ -132,7 +132,7 @@ struct runtime_config {
     void *trail_data;
     /* Why the guardian cannot write an earlier run's records, or "". Another process changes the
      * text at any time, but it is always terminated. NULL: there is no guardian. */
-    const char *recovery_trouble;
+    const char *recovery_problem;
     uint64_t warm_entities_max; /* [100,000] after a failover: loaded before they are called */
     bool is_development;        /* the node runs under `troupe dev`, and logs advice for authors */
     bool warm_off;              /* after a failover nothing is loaded before it is called */

@@ -22,7 +22,7 @@ enum {
     SAVES_FIRST = 3,    /* a rest is so many times longer while saves are under way */
     COUNTS_SHARE = 20,  /* counting takes one part of the time in so many, at most */
     TOLD_MS = 60000,    /* between two lines in the log about one kind */
-    REFUSED_MS = 60000, /* then a refusal is a trouble */
+    REFUSED_MS = 60000, /* then a refusal is a health condition */
 };
 
 struct behind_kind {

@@ -30,11 +30,11 @@ void labelled__phase(struct metrics_text *t, const struct metric *m, const struc
     }
 }
 
-void labelled__troubles(struct metrics_text *t, const struct metric *m,
-                        const struct metrics_source *s)
+void labelled__conditions(struct metrics_text *t, const struct metric *m,
+                          const struct metrics_source *s)
 {
-    for (size_t i = 0; i < s->troubles_n; i++) {
-        const struct metrics_trouble *one = &s->troubles[i];
+    for (size_t i = 0; i < s->conditions_n; i++) {
+        const struct metrics_condition *one = &s->conditions[i];
         char labels[LABEL_BYTES], subject[VALUE_BYTES];
         if (one->label == NULL)
             snprintf(labels, sizeof labels, "cause=\"%s\"", one->cause);

@@ -16,7 +16,7 @@ enum { METRICS_ENDS = 17 };
 extern const uint32_t metrics_ends_us[METRICS_ENDS];
 
 /* A sample of troupe_trouble. */
-struct metrics_trouble {
+struct metrics_condition {
     const char *cause;
     const char *label, *subject; /* label NULL: it has no subject */
     bool present;
@@ -33,8 +33,8 @@ struct metrics_source {
     const struct kinds *kinds;
     const struct self *self;
     const struct workers *workers;
-    const struct metrics_trouble *troubles; /* each at most once */
-    size_t troubles_n;
+    const struct metrics_condition *conditions; /* each at most once */
+    size_t conditions_n;
     const struct metrics_task *tasks;
     size_t tasks_n;
 };

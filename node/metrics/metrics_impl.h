@@ -48,8 +48,8 @@ const char *text__escape(char *out, size_t size, const char *text);
 void labelled__info(struct metrics_text *t, const struct metric *m, const struct metrics_source *s);
 void labelled__phase(struct metrics_text *t, const struct metric *m,
                      const struct metrics_source *s);
-void labelled__troubles(struct metrics_text *t, const struct metric *m,
-                        const struct metrics_source *s);
+void labelled__conditions(struct metrics_text *t, const struct metric *m,
+                          const struct metrics_source *s);
 void labelled__calls(struct metrics_text *t, const struct metric *m,
                      const struct metrics_source *s);
 void labelled__latency(struct metrics_text *t, const struct metric *m,

@@ -28,7 +28,7 @@ const struct metric metrics_table[] = {
     {"troupe_node_phase", "1 for the node's current phase.", METRIC_GAUGE, "phase",
      .write = labelled__phase},
     {"troupe_trouble", "1 while the node reports this health condition; see `troupe status`.",
-     METRIC_GAUGE, "cause, kind, member, task", .write = labelled__troubles},
+     METRIC_GAUGE, "cause, kind, member, task", .write = labelled__conditions},
 
     /* Calls. */
     {"troupe_calls_total",

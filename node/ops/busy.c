@@ -36,7 +36,7 @@ static const struct hot_entity *busiest_entity(const struct ops *ops, const stru
     return most;
 }
 
-void ops__tell_busy(const struct ops *ops, struct troubles *list)
+void ops__tell_busy(const struct ops *ops, struct health_conditions *list)
 {
     const struct kind *k = busiest_kind(ops);
     if (k == NULL)
@@ -48,9 +48,9 @@ void ops__tell_busy(const struct ops *ops, struct troubles *list)
         snprintf(most, sizeof most, ", mostly %s/%s with %.1f ms a call", k->def->name, id,
                  e->cost.ns / 1e6 / e->cost.calls);
     }
-    troubles_add(list, CAUSE_KIND_BUSY, k->def->name,
-                 "kind %s keeps it busy: its slow callbacks take %" PRIu64
-                 " %% of the time%s. They block other entities: a handler should take "
-                 "microseconds; see `troupe top`",
-                 k->def->name, k->slow.last_ns / (NS_PER_S / 100), most);
+    health_conditions_add(list, CAUSE_KIND_BUSY, k->def->name,
+                          "kind %s keeps it busy: its slow callbacks take %" PRIu64
+                          " %% of the time%s. They block other entities: a handler should take "
+                          "microseconds; see `troupe top`",
+                          k->def->name, k->slow.last_ns / (NS_PER_S / 100), most);
 }

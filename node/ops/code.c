@@ -43,25 +43,27 @@ bool ops__list_code(const struct ops *ops, struct arena *arena, Troupe__Rpc__Nod
 }
 
 void ops__diagnose_code(const struct ops *ops, const Troupe__Rpc__NodeStatus *status,
-                        struct troubles *list)
+                        struct health_conditions *list)
 {
     const struct kinds_open *o = kinds_opened(ops->kinds);
     const struct mixed *x = &ops->kinds->mixed;
     for (size_t i = 0; i < status->n_programs; i++) {
         if (status->programs[i]->stale)
-            troubles_add(list, CAUSE_CODE_STALE, "",
-                         "the code on disk is not the code that runs (%s): run `troupe reload`, or "
-                         "restore the files",
-                         status->programs[i]->name);
+            health_conditions_add(
+                list, CAUSE_CODE_STALE, "",
+                "the code on disk is not the code that runs (%s): run `troupe reload`, or "
+                "restore the files",
+                status->programs[i]->name);
     }
     for (size_t i = 0; i < o->rows_n && status->n_programs > 0; i++) {
         if (o->rows[i].interface.filter.len == 0 || o->rows[i].interface.code == x->own.code)
             continue;
-        troubles_add(list, CAUSE_CODE_MIXED, "", "it runs other code than %s", o->rows[i].name);
+        health_conditions_add(list, CAUSE_CODE_MIXED, "", "it runs other code than %s",
+                              o->rows[i].name);
         break;
     }
     if (x->held_ns != 0 && ops->fx->now.mono_ns - x->held_ns < HELD_SHOWN_S * NS_PER_S)
-        troubles_add(
+        health_conditions_add(
             list, CAUSE_CODE_AWAITED, "",
             "calls or messages wait for code that only some nodes run, most recently for %s",
             x->held);

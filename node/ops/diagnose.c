@@ -1,6 +1,6 @@
 /* Says in words what is wrong with this node, and with the cluster as this node sees it: the one
- * place where its figures become troubles (troubles.h). What follows from another trouble is left
- * out, or filed under that one's cause, so that one cause is told once. */
+ * place where its figures become health conditions (health_conditions.h). What follows from another
+ * health condition is left out, or filed under that one's cause, so that one cause is told once. */
 #include <inttypes.h>
 #include <stdio.h>
 #include <string.h>
@@ -50,8 +50,8 @@ static bool has_expired(const struct ops *ops)
 /* A database that reports waiting is reachable, even if no lease can be renewed. */
 static enum cause store_cause(const struct ops *ops)
 {
-    struct store_trouble all[STORE_OPS];
-    size_t n = health_troubles(ops->view, all);
+    struct store_condition all[STORE_OPS];
+    size_t n = health_conditions(ops->view, all);
     bool away = health_is_away(ops->view);
     for (size_t i = 0; i < n; i++) {
         if (all[i].obstacle == STORE_OBSTACLE_DISK_FULL)
@@ -63,63 +63,67 @@ static enum cause store_cause(const struct ops *ops)
 
 /* Tells of the store, and of a node that does not serve, which mostly follows from the store. */
 static void diagnose_serving(const struct ops *ops, const Troupe__Rpc__NodeStatus *s,
-                             struct troubles *list)
+                             struct health_conditions *list)
 {
     enum cause store = store_cause(ops);
     bool name_taken = s->n_waits > 0 && s->waits[s->n_waits - 1]->partitions == 0;
     enum cause why_not = s->n_store_troubles > 0 && !s->store_ok ? store : CAUSE_NOT_SERVING;
     bool drained = s->drain_asked && strcmp(s->state, "draining") == 0;
     if (drained && has_expired(ops)) /* by itself, and again if an operator takes that back */
-        troubles_add(list, CAUSE_CERTIFICATE_ENDED, "",
-                     "it is drained, %" PRIu32 " partitions left", s->partitions_owned);
+        health_conditions_add(list, CAUSE_CERTIFICATE_ENDED, "",
+                              "it is drained, %" PRIu32 " partitions left", s->partitions_owned);
     else if (drained)
-        troubles_add(list, CAUSE_DRAINED, "",
-                     "drained by an operator, %" PRIu32
-                     " partitions left; undo with `troupe drain --cancel %s`",
-                     s->partitions_owned, s->name);
+        health_conditions_add(list, CAUSE_DRAINED, "",
+                              "drained by an operator, %" PRIu32
+                              " partitions left; undo with `troupe drain --cancel %s`",
+                              s->partitions_owned, s->name);
     else if (ops->members->isolated)
-        troubles_add(
+        health_conditions_add(
             list, CAUSE_NODE_ISOLATED, "",
             "it is cut off from the other nodes: it takes no partitions and refuses calls");
     else if (strcmp(s->state, "serving") != 0)
-        troubles_add(list, why_not, "", "it is not serving; it is %s", s->state);
+        health_conditions_add(list, why_not, "", "it is not serving; it is %s", s->state);
     if (name_taken)
-        troubles_add(list, CAUSE_NAME_TAKEN, "",
-                     "an earlier run with its name may still be alive at %s; waiting at most %s. "
-                     "Stop that run or, if it is gone permanently, run `troupe evict %s`",
-                     s->waits[s->n_waits - 1]->address,
-                     span(s->waits[s->n_waits - 1]->left_ms).text, s->name);
+        health_conditions_add(
+            list, CAUSE_NAME_TAKEN, "",
+            "an earlier run with its name may still be alive at %s; waiting at most %s. "
+            "Stop that run or, if it is gone permanently, run `troupe evict %s`",
+            s->waits[s->n_waits - 1]->address, span(s->waits[s->n_waits - 1]->left_ms).text,
+            s->name);
     for (size_t i = 0; i < s->n_store_troubles; i++) {
         const Troupe__Rpc__StoreTrouble *t = s->store_troubles[i];
-        troubles_add(list, store, "", "%s is failing (for %s): %s", t->doing, span(t->for_ms).text,
-                     t->why);
+        health_conditions_add(list, store, "", "%s is failing (for %s): %s", t->doing,
+                              span(t->for_ms).text, t->why);
     }
     if (!s->store_ok && s->n_store_troubles == 0 && !name_taken)
-        troubles_add(list, store, "", "it cannot use its store: %s",
-                     s->store_error[0] == '\0' ? "no answer" : s->store_error);
+        health_conditions_add(list, store, "", "it cannot use its store: %s",
+                              s->store_error[0] == '\0' ? "no answer" : s->store_error);
 }
 
-static void diagnose_connections(const struct ops *ops, struct troubles *list)
+static void diagnose_connections(const struct ops *ops, struct health_conditions *list)
 {
     const struct outside_figures *f = &ops->past.look.stats.outside;
     if (f->store_shares_lease)
-        troubles_add(list, CAUSE_CONNECTION_SHARED, "",
-                     "it cannot open more database connections, so loads and saves share its lease "
-                     "connection and are slower; check the database's connection limit");
+        health_conditions_add(
+            list, CAUSE_CONNECTION_SHARED, "",
+            "it cannot open more database connections, so loads and saves share its lease "
+            "connection and are slower; check the database's connection limit");
     if (f->store_is_low)
-        troubles_add(list, CAUSE_CONNECTIONS_LOW, "",
-                     "the database is running out of connections (%" PRIu32 " of %" PRIu32
-                     " in use%s): raise its limit, lower store-connections, or use a pooler",
-                     f->store_used, f->store_allowed,
-                     f->store_used < f->store_allowed ? "" : ", so new nodes cannot start");
+        health_conditions_add(
+            list, CAUSE_CONNECTIONS_LOW, "",
+            "the database is running out of connections (%" PRIu32 " of %" PRIu32
+            " in use%s): raise its limit, lower store-connections, or use a pooler",
+            f->store_used, f->store_allowed,
+            f->store_used < f->store_allowed ? "" : ", so new nodes cannot start");
 }
 
-static void diagnose_standbys(const struct ops *ops, struct troubles *list)
+static void diagnose_standbys(const struct ops *ops, struct health_conditions *list)
 {
     if (ops->past.look.stats.outside.store_has_async_standbys_only)
-        troubles_add(list, CAUSE_STANDBYS_ASYNC, "",
-                     "the database has only asynchronous standbys, so a failover can lose durable "
-                     "changes: name a standby in PostgreSQL's synchronous_standby_names");
+        health_conditions_add(
+            list, CAUSE_STANDBYS_ASYNC, "",
+            "the database has only asynchronous standbys, so a failover can lose durable "
+            "changes: name a standby in PostgreSQL's synchronous_standby_names");
 }
 
 /* ---- kinds and entities ---- */
@@ -133,32 +137,34 @@ static bool is_held_back(const struct ops *ops, const char *kind)
 }
 
 static void diagnose_kinds(const struct ops *ops, const Troupe__Rpc__NodeStatus *s,
-                           struct troubles *list)
+                           struct health_conditions *list)
 {
     if (s->lacks[0] != '\0')
-        troubles_add(list, CAUSE_KIND_LACKING, "", "it takes no partitions: %s; see `troupe kinds`",
-                     s->lacks);
+        health_conditions_add(list, CAUSE_KIND_LACKING, "",
+                              "it takes no partitions: %s; see `troupe kinds`", s->lacks);
     for (size_t i = 0; i < s->n_kinds_closed; i++)
-        troubles_add(list, CAUSE_KIND_CLOSED, s->kinds_closed[i],
-                     "kind %s is not open because other nodes do not have it: see `troupe kinds`",
-                     s->kinds_closed[i]);
+        health_conditions_add(
+            list, CAUSE_KIND_CLOSED, s->kinds_closed[i],
+            "kind %s is not open because other nodes do not have it: see `troupe kinds`",
+            s->kinds_closed[i]);
     for (size_t i = 0; i < ops->kinds->n; i++) {
         const struct kind *k = &ops->kinds->all[i];
         if (policy_is_lost(k))
-            troubles_add(list, CAUSE_POLICY_REMOVED, k->def->name,
-                         "it denies clients' calls to kind %s, whose policy was removed: restore "
-                         "the policy, or run `troupe kinds forget '$access.%s'`",
-                         k->def->name, k->def->name);
+            health_conditions_add(
+                list, CAUSE_POLICY_REMOVED, k->def->name,
+                "it denies clients' calls to kind %s, whose policy was removed: restore "
+                "the policy, or run `troupe kinds forget '$access.%s'`",
+                k->def->name, k->def->name);
     }
     for (size_t i = 0; i < s->n_kinds_held; i++) {
         const char *held = s->kinds_held[i];
         const char *kind = arena_printf(list->arena, "%.*s", (int)strcspn(held, ":"), held);
-        troubles_add(list, is_held_back(ops, kind) ? CAUSE_KIND_HELD : CAUSE_KIND_UNSERVED, kind,
-                     "it rejects calls to kind %s", held);
+        health_conditions_add(list, is_held_back(ops, kind) ? CAUSE_KIND_HELD : CAUSE_KIND_UNSERVED,
+                              kind, "it rejects calls to kind %s", held);
     }
 }
 
-static void diagnose_load(const struct ops *ops, struct troubles *list)
+static void diagnose_load(const struct ops *ops, struct health_conditions *list)
 {
     const struct runtime_config *c = &ops->self->config;
     struct pressure_sums sums = pressure_sum(&ops->pressure, c->slow_call_ms);
@@ -168,23 +174,24 @@ static void diagnose_load(const struct ops *ops, struct troubles *list)
     pressure_judge_trail(&sums, list);
 }
 
-static void diagnose_entities(const Troupe__Rpc__NodeStatus *s, struct troubles *list)
+static void diagnose_entities(const Troupe__Rpc__NodeStatus *s, struct health_conditions *list)
 {
     if (s->crowded[0] != '\0')
-        troubles_add(list, CAUSE_ENTITY_CROWDED, "",
-                     "%s is hot: up to %" PRIu64
-                     " calls were queued for it. An entity runs one call at a time: send fewer "
-                     "calls, or split it into several entities",
-                     s->crowded, s->mailbox_highest);
+        health_conditions_add(
+            list, CAUSE_ENTITY_CROWDED, "",
+            "%s is hot: up to %" PRIu64
+            " calls were queued for it. An entity runs one call at a time: send fewer "
+            "calls, or split it into several entities",
+            s->crowded, s->mailbox_highest);
     if (s->entities_quarantined != 0)
-        troubles_add(
+        health_conditions_add(
             list, CAUSE_ENTITIES_QUARANTINED, "",
             "%" PRIu64
             " %s in quarantine because of crashes or invalid rows: see `troupe quarantine`",
             s->entities_quarantined, s->entities_quarantined == 1 ? "entity is" : "entities are");
 }
 
-static void diagnose_slowed(const struct ops *ops, struct troubles *list)
+static void diagnose_slowed(const struct ops *ops, struct health_conditions *list)
 {
     struct slowed_entity e;
     uint32_t n = ops->entities->planner->backlog.slowed_n;
@@ -200,66 +207,67 @@ static void diagnose_slowed(const struct ops *ops, struct troubles *list)
     if (e.recipient != NULL)
         snprintf(recipient, sizeof recipient, "; its slowest recipient is %s, with %" PRIu32,
                  e.recipient, e.recipient_sends_n);
-    troubles_add(list, CAUSE_ENTITY_SLOWED, "",
-                 "%s is slowed by its backlog%s: %" PRIu32 " queued tasks and %" PRIu32
-                 " pending messages%s. See `troupe %s %s`",
-                 e.name, others, e.tasks_n, e.sends_n, recipient,
-                 e.tasks_n > e.sends_n ? "tasks" : "outbox", e.name);
+    health_conditions_add(list, CAUSE_ENTITY_SLOWED, "",
+                          "%s is slowed by its backlog%s: %" PRIu32 " queued tasks and %" PRIu32
+                          " pending messages%s. See `troupe %s %s`",
+                          e.name, others, e.tasks_n, e.sends_n, recipient,
+                          e.tasks_n > e.sends_n ? "tasks" : "outbox", e.name);
 }
 
-static void diagnose_refused(const struct ops *ops, struct troubles *list)
+static void diagnose_refused(const struct ops *ops, struct health_conditions *list)
 {
     const struct entities *es = ops->entities;
     uint64_t age_ms = (ops->fx->now.mono_ns - es->planner->backlog.refused_ns) / NS_PER_MS;
     if (es->planner->backlog.refused_n > 0 && age_ms < REFUSAL_TOLD_MS)
-        troubles_add(list, CAUSE_BACKLOG_FULL, "",
-                     "%s could not add a message, reminder or task %s ago: its backlog has %s",
-                     es->planner->backlog.refused_name, span(age_ms).text,
-                     es->planner->backlog.refused_for_memory
-                         ? "used up its share of memory-max; raise memory-max"
-                     : ops->self->config.backlog.bytes_max < BACKLOG_BYTES_MAX
-                         ? "reached backlog-max; raise backlog-max"
-                         : "reached the highest backlog-max; spread the work over more entities");
+        health_conditions_add(
+            list, CAUSE_BACKLOG_FULL, "",
+            "%s could not add a message, reminder or task %s ago: its backlog has %s",
+            es->planner->backlog.refused_name, span(age_ms).text,
+            es->planner->backlog.refused_for_memory
+                ? "used up its share of memory-max; raise memory-max"
+            : ops->self->config.backlog.bytes_max < BACKLOG_BYTES_MAX
+                ? "reached backlog-max; raise backlog-max"
+                : "reached the highest backlog-max; spread the work over more entities");
 }
 
 static void diagnose_transactions(const struct ops *ops, const Troupe__Rpc__NodeTransactions *t,
-                                  struct troubles *list)
+                                  struct health_conditions *list)
 {
     if (t->lock_ms < STUCK_LOCK_MS || !health_is_well(ops->view)) /* the store is then the cause */
         return;
     const char *entity = entities_longest_locked(ops->entities, list->arena);
     list->failed |= entity == NULL;
     if (entity != NULL)
-        troubles_add(list, CAUSE_TRANSACTION_STUCK, "",
-                     "a transaction has kept %s locked for %s; locked entities: %" PRIu64
-                     ", transactions in doubt: %" PRIu64,
-                     entity, span(t->lock_ms).text, t->locked, t->in_doubt);
+        health_conditions_add(list, CAUSE_TRANSACTION_STUCK, "",
+                              "a transaction has kept %s locked for %s; locked entities: %" PRIu64
+                              ", transactions in doubt: %" PRIu64,
+                              entity, span(t->lock_ms).text, t->locked, t->in_doubt);
 }
 
-static void diagnose_parked(const struct ops *ops, struct troubles *list)
+static void diagnose_parked(const struct ops *ops, struct health_conditions *list)
 {
     uint64_t n = ops->reminders->parked.n;
     if (n > 0)
-        troubles_add(list, CAUSE_MESSAGES_PARKED, "",
-                     "%" PRIu64 " %s parked in the cluster: see `troupe outbox` and `troupe tasks`",
-                     n,
-                     n == 1 ? "message, reminder or task is" : "messages, reminders or tasks are");
+        health_conditions_add(
+            list, CAUSE_MESSAGES_PARKED, "",
+            "%" PRIu64 " %s parked in the cluster: see `troupe outbox` and `troupe tasks`", n,
+            n == 1 ? "message, reminder or task is" : "messages, reminders or tasks are");
 }
 
-static void diagnose_schedules(const struct ops *ops, struct troubles *list)
+static void diagnose_schedules(const struct ops *ops, struct health_conditions *list)
 {
     const struct entities *es = ops->entities;
     uint64_t n = es->planner->failed_turns.n;
     uint64_t age_ms = (ops->fx->now.mono_ns - es->planner->failed_turns.last_ns) / NS_PER_MS;
     if (n > 0 && age_ms / 1000 < DAY_S)
-        troubles_add(list, CAUSE_SCHEDULE_FAILS, "",
-                     "%" PRIu64 " %s failed, most recently %s ago: see `troupe reminders %s`", n,
-                     n == 1 ? "occurrence of a repeating reminder"
-                            : "occurrences of repeating reminders",
-                     span(age_ms).text, es->planner->failed_turns.last_name);
+        health_conditions_add(
+            list, CAUSE_SCHEDULE_FAILS, "",
+            "%" PRIu64 " %s failed, most recently %s ago: see `troupe reminders %s`", n,
+            n == 1 ? "occurrence of a repeating reminder" : "occurrences of repeating reminders",
+            span(age_ms).text, es->planner->failed_turns.last_name);
 }
 
-static void diagnose_losses(const struct ops *ops, struct troubles *list)
+static void diagnose_losses(const struct ops *ops, struct health_conditions *list)
 {
     const struct change_losses *l = entities_losses(ops->entities);
     uint64_t age_ms = (ops->fx->now.mono_ns - l->last_ns) / NS_PER_MS;
@@ -269,58 +277,60 @@ static void diagnose_losses(const struct ops *ops, struct troubles *list)
     if (l->reverted_n > 0 && l->reverted_n < l->total_n)
         snprintf(reverted, sizeof reverted, " (%" PRIu64 " through lost database commits)",
                  l->reverted_n);
-    troubles_add(list, CAUSE_CHANGES_LOST, "",
-                 "acknowledged changes of %" PRIu64 " %s%s %s LOST, most recently %s%s%s ago: %s; "
-                 "for the names, search its log for \"may be lost\"",
-                 l->total_n, l->total_n == 1 ? "entity" : "entities", reverted,
-                 l->reverted_n == l->total_n ? "are" : "may be", l->last_name,
-                 l->last_name[0] == '\0' ? "" : ", ", span(age_ms).text, l->last_why);
+    health_conditions_add(list, CAUSE_CHANGES_LOST, "",
+                          "acknowledged changes of %" PRIu64
+                          " %s%s %s LOST, most recently %s%s%s ago: %s; "
+                          "for the names, search its log for \"may be lost\"",
+                          l->total_n, l->total_n == 1 ? "entity" : "entities", reverted,
+                          l->reverted_n == l->total_n ? "are" : "may be", l->last_name,
+                          l->last_name[0] == '\0' ? "" : ", ", span(age_ms).text, l->last_why);
 }
 
-static void diagnose_tables(const struct ops *ops, struct troubles *list)
+static void diagnose_tables(const struct ops *ops, struct health_conditions *list)
 {
     for (size_t i = 0; i < ops->kinds->n; i++) {
         const char *refusal = behind_refusal(ops->entities, i);
         if (refusal[0] != '\0')
-            troubles_add(list, CAUSE_ROWS_REFUSED, ops->kinds->all[i].def->name,
-                         "rows are not being written, starting with %s", refusal);
+            health_conditions_add(list, CAUSE_ROWS_REFUSED, ops->kinds->all[i].def->name,
+                                  "rows are not being written, starting with %s", refusal);
         uint64_t conflicts_n = behind_conflicts(ops->entities, i);
         if (conflicts_n > 0)
-            troubles_add(list, CAUSE_ROWS_CONFLICT, ops->kinds->all[i].def->name,
-                         "%" PRIu64
-                         " conflict%s between states and table rows: see `troupe map conflicts`",
-                         conflicts_n, conflicts_n == 1 ? "" : "s");
+            health_conditions_add(
+                list, CAUSE_ROWS_CONFLICT, ops->kinds->all[i].def->name,
+                "%" PRIu64 " conflict%s between states and table rows: see `troupe map conflicts`",
+                conflicts_n, conflicts_n == 1 ? "" : "s");
     }
 }
 
 /* ---- holds ---- */
 
 /* The claimant knows which partitions wait; the node that has the records knows why. */
-static void diagnose_unwritten(const struct ops *ops, struct troubles *list)
+static void diagnose_unwritten(const struct ops *ops, struct health_conditions *list)
 {
-    const char *why = ops->self->config.recovery_trouble;
+    const char *why = ops->self->config.recovery_problem;
     if (why != NULL && why[0] != '\0')
-        troubles_add(list, CAUSE_HOLD_AWAITED, "",
-                     "cannot write the unsaved changes of its previous run: %s", why);
+        health_conditions_add(list, CAUSE_HOLD_AWAITED, "",
+                              "cannot write the unsaved changes of its previous run: %s", why);
     for (uint32_t i = 0; i < ops->members->nodes.n; i++) {
         uint32_t first = 0, n = claims_awaiting(ops->ownership_part, i, &first);
         const char *name = ops->members->nodes.all[i]->name;
         if (n > 0)
-            troubles_add(list, CAUSE_HOLD_AWAITED, "",
-                         "%" PRIu32 " partitions (first: %" PRIu32 ") are waiting for %s to write "
-                         "unsaved changes; `troupe abandon %s` discards the changes",
-                         n, first, name, name);
+            health_conditions_add(list, CAUSE_HOLD_AWAITED, "",
+                                  "%" PRIu32 " partitions (first: %" PRIu32
+                                  ") are waiting for %s to write "
+                                  "unsaved changes; `troupe abandon %s` discards the changes",
+                                  n, first, name, name);
     }
 }
 
 static void diagnose_holds(const struct ops *ops, const Troupe__Rpc__NodeCopies *c,
-                           struct troubles *list)
+                           struct health_conditions *list)
 {
     uint64_t now_ms = ops->fx->now.wall_ms;
     diagnose_unwritten(ops, list);
     for (size_t i = 0; i < c->n_losses; i++) {
         const Troupe__Rpc__CopiesLoss *l = c->losses[i];
-        troubles_add(
+        health_conditions_add(
             list, CAUSE_COPIES_LOST, "",
             "unsaved changes may be LOST in %" PRIu32 " partitions (first: %" PRIu32
             ") that it took over %s ago: the crash recovery of %s %s",
@@ -333,28 +343,28 @@ static void diagnose_holds(const struct ops *ops, const Troupe__Rpc__NodeCopies 
 /* ---- security ---- */
 
 static void diagnose_security(const struct ops *ops, const Troupe__Rpc__NodeStatus *s,
-                              struct troubles *list)
+                              struct health_conditions *list)
 {
     uint64_t ends_s = ops->past.look.stats.outside.certificate_ends_s;
     uint64_t now_s = ops->fx->now.wall_ms / 1000;
     if (s->security[0] != '\0')
-        troubles_add(list, CAUSE_SECURITY, "", "%s", s->security);
+        health_conditions_add(list, CAUSE_SECURITY, "", "%s", s->security);
     if (has_expired(ops))
-        troubles_add(
+        health_conditions_add(
             list, CAUSE_CERTIFICATE_ENDED, "",
             "its certificate or a CA certificate has expired (%s ago): new connections fail",
             span((now_s - ends_s) * 1000).text);
     else if (ends_s != 0 && ends_s - now_s < (uint64_t)CERTIFICATE_TOLD_DAYS * DAY_S)
-        troubles_add(list, CAUSE_CERTIFICATE_ENDS, "",
-                     "its certificate or a CA certificate expires in %s",
-                     span((ends_s - now_s) * 1000).text);
+        health_conditions_add(list, CAUSE_CERTIFICATE_ENDS, "",
+                              "its certificate or a CA certificate expires in %s",
+                              span((ends_s - now_s) * 1000).text);
 }
 
-static void diagnose_keys(const struct ops *ops, struct troubles *list)
+static void diagnose_keys(const struct ops *ops, struct health_conditions *list)
 {
     const char *entity = entities_evicting_keys(ops->entities);
     if (entity != NULL)
-        troubles_add(
+        health_conditions_add(
             list, CAUSE_KEYS_EVICTED, "",
             "%s dropped idempotency keys early to stay within its size limit or request_ids_max: "
             "a late retry can run again",
@@ -371,19 +381,20 @@ static bool is_waited_for(const Troupe__Rpc__NodeStatus *s, const char *name)
     return false;
 }
 
-static void diagnose_link(const struct ops *ops, const struct node_info *n, struct troubles *list)
+static void diagnose_link(const struct ops *ops, const struct node_info *n,
+                          struct health_conditions *list)
 {
     const struct node_info *via = members_node(ops->members, n->link.via);
-    troubles_add(list, CAUSE_LINK_CUT, n->name, "the link from %s to %s (%s) is cut: %s%s",
-                 ops->self->config.name, n->name, n->peer,
-                 via == NULL ? "no node can relay calls" : "calls are relayed through ",
-                 via == NULL ? "" : via->name);
+    health_conditions_add(list, CAUSE_LINK_CUT, n->name, "the link from %s to %s (%s) is cut: %s%s",
+                          ops->self->config.name, n->name, n->peer,
+                          via == NULL ? "no node can relay calls" : "calls are relayed through ",
+                          via == NULL ? "" : via->name);
 }
 
 /* Sentences about other nodes have no times in them: all nodes then say the same, and a page can
  * show it once. */
 static void diagnose_cluster(const struct ops *ops, const Troupe__Rpc__NodeStatus *s,
-                             struct troubles *list)
+                             struct health_conditions *list)
 {
     const struct members *m = ops->members;
     for (uint32_t i = 0; i < m->nodes.n; i++) {
@@ -393,27 +404,28 @@ static void diagnose_cluster(const struct ops *ops, const Troupe__Rpc__NodeStatu
         if (n->row_active && n->link.cut)
             diagnose_link(ops, n, list);
         else if (n->state == GOSSIP_DEAD)
-            troubles_add(list, CAUSE_NODE_DEAD, n->name, "%s has died, or cannot be reached",
-                         n->name);
+            health_conditions_add(list, CAUSE_NODE_DEAD, n->name,
+                                  "%s has died, or cannot be reached", n->name);
         else if (n->suspect && !is_waited_for(s, n->name))
-            troubles_add(list, CAUSE_NODE_SUSPECT, n->name, "%s does not answer the other nodes",
-                         n->name);
+            health_conditions_add(list, CAUSE_NODE_SUSPECT, n->name,
+                                  "%s does not answer the other nodes", n->name);
     }
     for (size_t i = 0; i < s->n_waits; i++)
         if (s->waits[i]->partitions > 0)
-            troubles_add(list, CAUSE_PARTITIONS_WAIT, s->waits[i]->node,
-                         "%" PRIu32 " partitions wait for %s, which is unresponsive but may still "
-                         "serve them without the store",
-                         s->waits[i]->partitions, s->waits[i]->node);
+            health_conditions_add(list, CAUSE_PARTITIONS_WAIT, s->waits[i]->node,
+                                  "%" PRIu32
+                                  " partitions wait for %s, which is unresponsive but may still "
+                                  "serve them without the store",
+                                  s->waits[i]->partitions, s->waits[i]->node);
     /* A node that has no lease, or no store, does not know who owns what. */
     if (s->partitions_unowned != 0 && s->store_ok && ops->self->phase == RUNTIME_SERVING)
-        troubles_add(list, CAUSE_PARTITIONS_UNOWNED, "",
-                     "%" PRIu32 " partitions have no owner: calls to their entities wait",
-                     s->partitions_unowned);
+        health_conditions_add(list, CAUSE_PARTITIONS_UNOWNED, "",
+                              "%" PRIu32 " partitions have no owner: calls to their entities wait",
+                              s->partitions_unowned);
 }
 
 void ops__diagnose(const struct ops *ops, const Troupe__Rpc__NodeStatus *status,
-                   struct troubles *list)
+                   struct health_conditions *list)
 {
     diagnose_serving(ops, status, list);
     diagnose_connections(ops, list);

@@ -178,22 +178,23 @@ void ops__drop_index(struct ops *ops, struct message *m)
 
 /* ---- health ---- */
 
-static void diagnose_limit(const struct kinds *kinds, struct troubles *list)
+static void diagnose_limit(const struct kinds *kinds, struct health_conditions *list)
 {
     for (const struct kind *k = kinds->all; k < kinds->all + kinds->n; k++) {
         bool is_full = kinds->registry->n == REGISTRY_MAX || k->registered_n == INDEX_PARTS_MAX;
         for (size_t i = 0; is_full && k->served && i < k->def->indexes_n; i++) {
             if (registry_find(kinds, index_number(k->def, &k->def->indexes[i])) != NULL)
                 continue;
-            troubles_add(list, CAUSE_INDEX_LIMIT, k->def->name,
-                         "%s.%s exceeds the limit of %d indexes per cluster, or %d per kind",
-                         k->def->name, k->def->indexes[i].name, REGISTRY_MAX, INDEX_PARTS_MAX);
+            health_conditions_add(
+                list, CAUSE_INDEX_LIMIT, k->def->name,
+                "%s.%s exceeds the limit of %d indexes per cluster, or %d per kind", k->def->name,
+                k->def->indexes[i].name, REGISTRY_MAX, INDEX_PARTS_MAX);
             return;
         }
     }
 }
 
-void ops__diagnose_indexes(const struct ops *ops, struct troubles *list)
+void ops__diagnose_indexes(const struct ops *ops, struct health_conditions *list)
 {
     diagnose_limit(ops->kinds, list);
     char id[NAME_ID_BYTES_MAX + 1];
@@ -203,8 +204,8 @@ void ops__diagnose_indexes(const struct ops *ops, struct troubles *list)
         if (!f->is_lasting)
             continue;
         name_escape(troupe_bytes(f->id, f->id_len), id, sizeof id);
-        troubles_add(list, CAUSE_INDEX_FAILING, f->kind, "%s/%s cannot be indexed: %s", f->kind, id,
-                     f->why);
+        health_conditions_add(list, CAUSE_INDEX_FAILING, f->kind, "%s/%s cannot be indexed: %s",
+                              f->kind, id, f->why);
         return;
     }
 }

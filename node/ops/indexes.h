@@ -8,6 +8,6 @@
 extern const struct node_answer ops__indexes;
 void ops__drop_index(struct ops *ops, struct message *m);
 /* Reports an entity for which an index fails. */
-void ops__diagnose_indexes(const struct ops *ops, struct troubles *list);
+void ops__diagnose_indexes(const struct ops *ops, struct health_conditions *list);
 
 #endif

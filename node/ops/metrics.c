@@ -16,9 +16,9 @@ const void *ops__read(struct ops *ops, struct message *m,
     return NULL;
 }
 
-static bool is_first_of_its_subject(const struct troubles *list, size_t at)
+static bool is_first_of_its_subject(const struct health_conditions *list, size_t at)
 {
-    const struct trouble *t = &list->all[at];
+    const struct health_condition *t = &list->all[at];
     for (size_t i = 0; i < at; i++)
         if (list->all[i].cause == t->cause && strcmp(list->all[i].subject, t->subject) == 0)
             return false;
@@ -27,24 +27,24 @@ static bool is_first_of_its_subject(const struct troubles *list, size_t at)
 
 /* Gives each cause a sample, and one more for each subject that it has. Returns false without
  * memory. */
-static bool list_troubles(struct ops *ops, struct arena *arena, struct metrics_source *source)
+static bool list_conditions(struct ops *ops, struct arena *arena, struct metrics_source *source)
 {
-    struct troubles list = {.arena = arena};
-    ops__troubles(ops, source->stats, &list);
-    struct metrics_trouble *all = arena_calloc(arena, CAUSES + list.n, sizeof *all);
+    struct health_conditions list = {.arena = arena};
+    ops__health_conditions(ops, source->stats, &list);
+    struct metrics_condition *all = arena_calloc(arena, CAUSES + list.n, sizeof *all);
     if (list.failed || all == NULL)
         return false;
-    source->troubles = all;
+    source->conditions = all;
     for (size_t i = 0; i < CAUSES; i++)
-        all[source->troubles_n++].cause = causes[i].name;
+        all[source->conditions_n++].cause = causes[i].name;
     for (size_t i = 0; i < list.n; i++) {
-        const struct trouble *t = &list.all[i];
+        const struct health_condition *t = &list.all[i];
         const struct cause_info *cause = &causes[t->cause];
         if (cause->label == NULL)
             all[t->cause].present = true;
         else if (is_first_of_its_subject(&list, i))
-            all[source->troubles_n++] =
-                (struct metrics_trouble){cause->name, cause->label, t->subject, true};
+            all[source->conditions_n++] =
+                (struct metrics_condition){cause->name, cause->label, t->subject, true};
     }
     return true;
 }
@@ -63,7 +63,7 @@ void ops__metrics(struct ops *ops, struct message *m)
     struct metrics_source source = {
         .stats = &stats, .kinds = ops->kinds, .self = ops->self, .workers = ops->entities->workers};
     source.tasks = ops__task_stats(ops, arena, &source.tasks_n);
-    struct troupe_bytes text = source.tasks != NULL && list_troubles(ops, arena, &source)
+    struct troupe_bytes text = source.tasks != NULL && list_conditions(ops, arena, &source)
                                    ? metrics_write(&source, in->openmetrics, arena)
                                    : troupe_bytes(NULL, 0);
     Troupe__Rpc__Metrics out = TROUPE__RPC__METRICS__INIT;

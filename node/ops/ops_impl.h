@@ -50,7 +50,7 @@ void ops__access(struct ops *ops, struct message *m);
 /* ---- busy.c ---- */
 
 /* Adds what keeps the node busy, if something does. */
-void ops__tell_busy(const struct ops *ops, struct troubles *list);
+void ops__tell_busy(const struct ops *ops, struct health_conditions *list);
 
 /* ---- holds.c ---- */
 
@@ -64,7 +64,7 @@ Troupe__Rpc__NodeCopies *ops__copies(const struct ops *ops, const struct runtime
 
 /* Adds all that is wrong, by the figures of the status. */
 void ops__diagnose(const struct ops *ops, const Troupe__Rpc__NodeStatus *status,
-                   struct troubles *list);
+                   struct health_conditions *list);
 
 /* ---- failures.c: each answers the call ---- */
 
@@ -129,7 +129,8 @@ struct troupe_bytes ops__identity(const struct ops *ops, struct arena *arena);
 struct troupe_bytes ops__members(struct ops *ops, struct arena *arena);
 struct troupe_bytes ops__ring(struct ops *ops, struct arena *arena);
 /* Adds all that is wrong now. */
-void ops__troubles(struct ops *ops, const struct runtime_stats *stats, struct troubles *list);
+void ops__health_conditions(struct ops *ops, const struct runtime_stats *stats,
+                            struct health_conditions *list);
 /* Returns who has a partition, as far as we know; NODE_NONE: nobody. */
 uint32_t ops__owner_of(const struct ops *ops, uint32_t pid);
 /* Partitions without an owner, as far as we know. */
@@ -166,13 +167,13 @@ void ops__tasks(struct ops *ops, struct message *m);
 void ops__saved_tasks(struct ops *ops, struct message *m);
 /* Returns the statistics of all *n task names in the arena, or NULL if out of memory. */
 struct metrics_task *ops__task_stats(const struct ops *ops, struct arena *arena, size_t *n);
-void ops__diagnose_tasks(const struct ops *ops, struct troubles *list);
+void ops__diagnose_tasks(const struct ops *ops, struct health_conditions *list);
 
 /* ---- code.c ---- */
 
 /* Fills in `code` and `programs`. Returns false if out of memory. */
 bool ops__list_code(const struct ops *ops, struct arena *arena, Troupe__Rpc__NodeStatus *status);
 void ops__diagnose_code(const struct ops *ops, const Troupe__Rpc__NodeStatus *status,
-                        struct troubles *list);
+                        struct health_conditions *list);
 
 #endif

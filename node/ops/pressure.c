@@ -50,7 +50,7 @@ struct pressure_sums pressure_sum(const struct pressure *pressure, uint64_t late
     return sums;
 }
 
-static void judge_refusals(const struct pressure_sums *s, struct troubles *list)
+static void judge_refusals(const struct pressure_sums *s, struct health_conditions *list)
 {
     static const char *const advice[PRESSURE_LIMITS] = {
         [PRESSURE_MEMORY] = "its entities need more than memory-max; raise memory-max",
@@ -60,16 +60,16 @@ static void judge_refusals(const struct pressure_sums *s, struct troubles *list)
     };
     for (size_t i = 0; i < PRESSURE_LIMITS; i++)
         if (s->refused[i] > 0)
-            troubles_add(list, CAUSE_MEMORY_SHORT, "",
-                         "it rejects calls for lack of memory (%" PRIu64
-                         " in the last %d s): %s, or add a node",
-                         s->refused[i], PRESSURE_SECONDS, advice[i]);
+            health_conditions_add(list, CAUSE_MEMORY_SHORT, "",
+                                  "it rejects calls for lack of memory (%" PRIu64
+                                  " in the last %d s): %s, or add a node",
+                                  s->refused[i], PRESSURE_SECONDS, advice[i]);
 }
 
-void pressure_judge_trail(const struct pressure_sums *s, struct troubles *list)
+void pressure_judge_trail(const struct pressure_sums *s, struct health_conditions *list)
 {
     if (s->trail_full > 0)
-        troubles_add(
+        health_conditions_add(
             list, CAUSE_TRAIL_FULL, "",
             "its trail could not record %" PRIu64
             " changes in the last %d s, so their replies waited for the store: raise trail-max, "
@@ -79,53 +79,56 @@ void pressure_judge_trail(const struct pressure_sums *s, struct troubles *list)
 
 /* Returns the cause and subject of what is slow: the first of a busy kind, a node without time and
  * slow commits that the list has, as the later ones follow from the earlier; else `otherwise`. */
-static struct trouble root_of(const struct troubles *list, enum cause otherwise)
+static struct health_condition root_of(const struct health_conditions *list, enum cause otherwise)
 {
     for (size_t i = 0; i < list->n; i++) {
         enum cause c = list->all[i].cause;
         if (c == CAUSE_KIND_BUSY || c == CAUSE_OVERLOADED || c == CAUSE_COMMITS_SLOW)
             return list->all[i];
     }
-    return (struct trouble){.cause = otherwise, .subject = ""};
+    return (struct health_condition){.cause = otherwise, .subject = ""};
 }
 
 /* A commit is timed until the node takes its answer up, so a busy node makes it look slow. */
 static void judge_commits(const struct pressure_sums *s, uint64_t slow_commit_ms,
-                          struct troubles *list)
+                          struct health_conditions *list)
 {
     if (slow_commit_ms == 0 || s->commits < PRESSURE_COMMITS_MIN ||
         s->commit_mean_us < slow_commit_ms * 1000)
         return;
-    struct trouble root = root_of(
+    struct health_condition root = root_of(
         list, s->cpu_percent >= PRESSURE_CPU_PERCENT ? CAUSE_OVERLOADED : CAUSE_COMMITS_SLOW);
-    troubles_add(list, root.cause, root.subject,
-                 "commits take %" PRIu64 " ms on average, and each durable call waits for one: %s "
-                 "(slow-commit is %" PRIu64 " ms)",
-                 s->commit_mean_us / 1000,
-                 root.cause == CAUSE_COMMITS_SLOW
-                     ? "check the database's disk and load, and the network"
-                     : "the node itself is busy, so the database may not be the cause",
-                 slow_commit_ms);
+    health_conditions_add(list, root.cause, root.subject,
+                          "commits take %" PRIu64
+                          " ms on average, and each durable call waits for one: %s "
+                          "(slow-commit is %" PRIu64 " ms)",
+                          s->commit_mean_us / 1000,
+                          root.cause == CAUSE_COMMITS_SLOW
+                              ? "check the database's disk and load, and the network"
+                              : "the node itself is busy, so the database may not be the cause",
+                          slow_commit_ms);
 }
 
 void pressure_judge(const struct pressure_sums *s, uint64_t slow_commit_ms, uint64_t slow_call_ms,
-                    struct troubles *list)
+                    struct health_conditions *list)
 {
     judge_refusals(s, list);
-    struct trouble root = root_of(list, CAUSE_OVERLOADED);
+    struct health_condition root = root_of(list, CAUSE_OVERLOADED);
     if (s->late_seconds >= PRESSURE_LOOP_SECONDS)
-        troubles_add(list, root.cause, root.subject,
-                     "its event loop is up to %" PRIu64
-                     " ms late: the node is short of CPU time, or a callback is blocking (the log "
-                     "names slow callbacks)",
-                     s->loop_lag_us / 1000);
+        health_conditions_add(
+            list, root.cause, root.subject,
+            "its event loop is up to %" PRIu64
+            " ms late: the node is short of CPU time, or a callback is blocking (the log "
+            "names slow callbacks)",
+            s->loop_lag_us / 1000);
     judge_commits(s, slow_commit_ms, list);
     root = root_of(list, CAUSE_CALLS_SLOW);
     if (slow_call_ms != 0 && s->slow_calls >= PRESSURE_CALLS_MIN &&
         s->slow_calls * PRESSURE_CALLS_PART >= s->calls)
-        troubles_add(list, root.cause, root.subject,
-                     "%" PRIu64 " calls took longer than %" PRIu64
-                     " ms in the last %d s: see its log for the timing of the slowest, and `troupe "
-                     "top` for the load",
-                     s->slow_calls, slow_call_ms, PRESSURE_SECONDS);
+        health_conditions_add(
+            list, root.cause, root.subject,
+            "%" PRIu64 " calls took longer than %" PRIu64
+            " ms in the last %d s: see its log for the timing of the slowest, and `troupe "
+            "top` for the load",
+            s->slow_calls, slow_call_ms, PRESSURE_SECONDS);
 }

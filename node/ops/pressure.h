@@ -1,13 +1,13 @@
-/* Troubles of a node of which no part fails: calls that are refused for lack of memory,
- * commits that are slow, a loop that is late, calls that take long. Judged over the last seconds,
- * so that a moment does not turn the verdict.
+/* The health conditions of a node that is overloaded, but has no failure: calls that are refused
+ * for lack of memory, commits that are slow, a loop that is late, calls that take long. Judged over
+ * the last seconds, so that a moment does not turn the verdict.
  *
  * Pure: figures in, sentences out. They end in `troupe status`, so each says what to do. */
 #ifndef TROUPE_NODE_PRESSURE_H
 #define TROUPE_NODE_PRESSURE_H
 
 #include "node/effects/stats.h"
-#include "node/ops/troubles.h"
+#include "node/ops/health_conditions.h"
 
 enum {
     PRESSURE_SECONDS = 10,     /* are looked at */
@@ -48,8 +48,8 @@ struct pressure_sums pressure_sum(const struct pressure *pressure, uint64_t late
 /* Adds what is wrong to the list, which has a busy kind already if there is one. Limits as in
  * struct runtime_config: 0 is none. */
 void pressure_judge(const struct pressure_sums *sums, uint64_t slow_commit_ms,
-                    uint64_t slow_call_ms, struct troubles *list);
-/* Adds a trouble if the trail was full. */
-void pressure_judge_trail(const struct pressure_sums *sums, struct troubles *list);
+                    uint64_t slow_call_ms, struct health_conditions *list);
+/* Adds a health condition if the trail was full. */
+void pressure_judge_trail(const struct pressure_sums *sums, struct health_conditions *list);
 
 #endif

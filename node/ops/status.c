@@ -253,7 +253,7 @@ static bool list_waits(const struct ops *ops, struct arena *arena, Troupe__Rpc__
 enum { LOCKED_MS = 2000 /* others may have a row for a moment */ };
 
 /* The store works, but not for these. */
-static bool list_locked(const struct ops *ops, struct arena *arena, struct store_trouble *out)
+static bool list_locked(const struct ops *ops, struct arena *arena, struct store_condition *out)
 {
     out->doing = "saving some of its entities";
     out->for_ms = entities_locked_ms(ops->entities);
@@ -263,12 +263,13 @@ static bool list_locked(const struct ops *ops, struct arena *arena, struct store
     return out->why != NULL;
 }
 
-static bool list_store_troubles(const struct ops *ops, struct arena *arena,
-                                Troupe__Rpc__NodeStatus *status)
+static bool list_store_conditions(const struct ops *ops, struct arena *arena,
+                                  Troupe__Rpc__NodeStatus *status)
 {
-    struct store_trouble troubles[STORE_OPS + 1];
-    size_t n = health_troubles(ops->view, troubles);
-    if (entities_locked_ms(ops->entities) >= LOCKED_MS && !list_locked(ops, arena, &troubles[n++]))
+    struct store_condition conditions[STORE_OPS + 1];
+    size_t n = health_conditions(ops->view, conditions);
+    if (entities_locked_ms(ops->entities) >= LOCKED_MS &&
+        !list_locked(ops, arena, &conditions[n++]))
         return false;
     Troupe__Rpc__StoreTrouble *all = arena_calloc(arena, n + 1, sizeof *all);
     status->store_troubles = arena_calloc(arena, n + 1, sizeof(Troupe__Rpc__StoreTrouble *));
@@ -276,9 +277,9 @@ static bool list_store_troubles(const struct ops *ops, struct arena *arena,
         return false;
     for (size_t i = 0; i < n; i++) {
         troupe__rpc__store_trouble__init(&all[i]);
-        all[i].doing = pack_text(troubles[i].doing);
-        all[i].why = pack_text(troubles[i].why);
-        all[i].for_ms = troubles[i].for_ms;
+        all[i].doing = pack_text(conditions[i].doing);
+        all[i].why = pack_text(conditions[i].why);
+        all[i].for_ms = conditions[i].for_ms;
         status->store_troubles[status->n_store_troubles++] = &all[i];
     }
     if (n > 0 && status->store_error[0] == '\0') /* an unusable store always has an error */
@@ -352,7 +353,7 @@ static void fill_transactions(const struct ops *ops, const struct transaction_fi
 
 /* Fills in the figures, and adds to the list what follows from them. */
 static void examine(struct ops *ops, const struct runtime_stats *stats,
-                    Troupe__Rpc__NodeStatus *status, struct troubles *list)
+                    Troupe__Rpc__NodeStatus *status, struct health_conditions *list)
 {
     struct arena *arena = list->arena;
     struct pressure_sums sums = pressure_sum(&ops->pressure, ops->self->config.slow_call_ms);
@@ -367,27 +368,28 @@ static void examine(struct ops *ops, const struct runtime_stats *stats,
     if (status->transactions != NULL)
         fill_transactions(ops, &stats->transactions, status->transactions);
     if (status->copies != NULL && status->transactions != NULL && list_waits(ops, arena, status) &&
-        list_store_troubles(ops, arena, status) && list_kinds(ops, arena, status) &&
+        list_store_conditions(ops, arena, status) && list_kinds(ops, arena, status) &&
         list_held(ops, arena, status) && ops__list_code(ops, arena, status))
         ops__diagnose(ops, status, list);
     else
         list->failed = true;
 }
 
-void ops__troubles(struct ops *ops, const struct runtime_stats *stats, struct troubles *list)
+void ops__health_conditions(struct ops *ops, const struct runtime_stats *stats,
+                            struct health_conditions *list)
 {
     Troupe__Rpc__NodeStatus status = TROUPE__RPC__NODE_STATUS__INIT;
     examine(ops, stats, &status, list);
 }
 
-static bool list_troubles(const struct troubles *list, Troupe__Rpc__NodeStatus *status)
+static bool list_conditions(const struct health_conditions *list, Troupe__Rpc__NodeStatus *status)
 {
     Troupe__Rpc__Trouble *all = arena_calloc(list->arena, list->n + 1, sizeof *all);
     status->troubles = arena_calloc(list->arena, list->n + 1, sizeof(Troupe__Rpc__Trouble *));
     if (list->failed || all == NULL || status->troubles == NULL)
         return false;
     for (size_t i = 0; i < list->n; i++) {
-        const struct trouble *t = &list->all[i];
+        const struct health_condition *t = &list->all[i];
         const struct cause_info *cause = &causes[t->cause];
         troupe__rpc__trouble__init(&all[i]);
         all[i].cause = pack_text(cause->name);
@@ -435,10 +437,10 @@ struct troupe_bytes ops__status(struct ops *ops, struct arena *arena)
     ops_stats(ops, ops->fx->now, &stats);
     Troupe__Rpc__NodeStatus status = TROUPE__RPC__NODE_STATUS__INIT;
     Troupe__Rpc__NodeTopics topics;
-    struct troubles list = {.arena = arena};
+    struct health_conditions list = {.arena = arena};
     fill_topics(ops, &topics);
     status.topics = &topics;
     examine(ops, &stats, &status, &list);
-    return list_troubles(&list, &status) ? pack_message(arena, &status.base)
-                                         : troupe_bytes(NULL, 0);
+    return list_conditions(&list, &status) ? pack_message(arena, &status.base)
+                                           : troupe_bytes(NULL, 0);
 }

@@ -35,16 +35,16 @@ struct metrics_task *ops__task_stats(const struct ops *ops, struct arena *arena,
     return all;
 }
 
-void ops__diagnose_tasks(const struct ops *ops, struct troubles *list)
+void ops__diagnose_tasks(const struct ops *ops, struct health_conditions *list)
 {
     struct task_stats s;
     if (ops->self->phase != RUNTIME_SERVING || ops->self->draining)
         return; /* the node would start no attempt anyway */
     for (size_t i = 0; tasks_stats(ops->entities, i, &s); i++) {
         if (s.unserved_ms >= UNSERVED_MS)
-            troubles_add(list, CAUSE_TASK_UNSERVED, s.name,
-                         "no worker runs task %s (%" PRIu32
-                         " queued): see `troupe tasks --task %s`",
-                         s.name, s.queued_n, s.name);
+            health_conditions_add(list, CAUSE_TASK_UNSERVED, s.name,
+                                  "no worker runs task %s (%" PRIu32
+                                  " queued): see `troupe tasks --task %s`",
+                                  s.name, s.queued_n, s.name);
     }
 }

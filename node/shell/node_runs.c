@@ -89,12 +89,12 @@ static void on_hold(uv_timer_t *timer)
     request->server = request->timeline = 0;
     request->refused = false;
     request->error = TROUPE_EUNAVAILABLE;
-    const char *trouble = n->guardian_link.recovery->trouble;
+    const char *problem = n->guardian_link.recovery->problem;
     if (siblings_link() != NULL && !atomic_load(&n->guardian_link.recovery->pending))
-        trouble = "waiting for another node of this machine";
+        problem = "waiting for another node of this machine";
     snprintf(request->errmsg, sizeof request->errmsg,
-             "the previous run's trail is not in the store yet%s%s", trouble[0] == '\0' ? "" : ": ",
-             trouble);
+             "the previous run's trail is not in the store yet%s%s", problem[0] == '\0' ? "" : ": ",
+             problem);
     request->done(request);
 }
 

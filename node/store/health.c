@@ -83,7 +83,7 @@ static void tell_well(struct store_view *view)
             health->ops[op].told = false;
         health->why[0] = '\0';
         health->why_told = false;
-        health->why_asked_ns = 0; /* the next trouble is another one */
+        health->why_asked_ns = 0; /* the next failure is another one */
         log_add(view->fx, RUNTIME_INFO, "the store is responding", "store",
                 view->self->config.store_url, NULL);
     }
@@ -360,7 +360,7 @@ static enum store_obstacle obstacle_of(const struct store_view *view, enum store
     return fails(view, op) ? view->health.ops[op].obstacle : STORE_OBSTACLE_UNKNOWN;
 }
 
-size_t health_troubles(const struct store_view *view, struct store_trouble out[STORE_OPS])
+size_t health_conditions(const struct store_view *view, struct store_condition out[STORE_OPS])
 {
     size_t n = 0;
     for (size_t op = 0; op < STORE_OPS; op++) {
@@ -368,7 +368,7 @@ size_t health_troubles(const struct store_view *view, struct store_trouble out[S
         uint64_t since = h->since_ns != 0 ? h->since_ns : h->late_ns;
         if (since == 0)
             continue;
-        out[n++] = (struct store_trouble){
+        out[n++] = (struct store_condition){
             .doing = store__purpose((enum store_op)op),
             .why = why_of(view, (enum store_op)op),
             .for_ms = (view->fx->now.mono_ns - since) / NS_PER_MS,
@@ -376,7 +376,7 @@ size_t health_troubles(const struct store_view *view, struct store_trouble out[S
         };
     }
     if (is_lock_kept(view)) /* there is room: several operations never count as failed */
-        out[n++] = (struct store_trouble){
+        out[n++] = (struct store_condition){
             .doing = "saving with the advisory lock",
             .why = view->health.lock.why,
             .for_ms = (view->fx->now.mono_ns - view->health.lock.since_ns) / NS_PER_MS,

@@ -57,7 +57,7 @@ void health_told_why(struct store_view *view, const char *why);
 /* ---- health: what others may ask ---- */
 
 /* Something that fails or is late, for whoever shows it. */
-struct store_trouble {
+struct store_condition {
     const char *doing; /* "saving entities" */
     const char *why;   /* valid until the next answer */
     uint64_t for_ms;
@@ -76,7 +76,7 @@ bool health_is_away(const struct store_view *view);
 /* Returns whether saves, and what the lease needs, work. */
 bool health_takes_writes(const struct store_view *view);
 /* Fills in all that fails or is late. Returns how many. */
-size_t health_troubles(const struct store_view *view, struct store_trouble out[STORE_OPS]);
+size_t health_conditions(const struct store_view *view, struct store_condition out[STORE_OPS]);
 
 /* ---- stale primary: inputs ---- */
 

@@ -61,7 +61,7 @@ struct redo {
     bool outdated;            /* the answer to OWNERS may not hold any more */
     struct store_held *asked; /* the partitions of a request for holds */
     size_t asked_n;
-    char trouble[STORE_ERRMSG_BYTES];
+    char problem[STORE_ERRMSG_BYTES];
 
     bool *held;            /* by pid: the partition has a hold for this trail, or is about to */
     bool has_held;         /* a request for holds was sent */
@@ -519,7 +519,7 @@ static void looked(struct redo *e, const struct store_request *request, uint64_t
     } else if (request->error != 0) {
         e->ask.due_ns = now_ns + RETRY_MS * MS;
     } else if (map->cluster_uid[0] == '\0') {
-        snprintf(e->trouble, sizeof e->trouble, "it has no cluster of this name");
+        snprintf(e->problem, sizeof e->problem, "it has no cluster of this name");
         e->outcome = REDO_REFUSED;
     } else if (strcmp(map->cluster_uid, e->reader.uid) != 0) {
         e->outcome = REDO_OTHER_CLUSTER;
@@ -579,7 +579,7 @@ void redo_answer(struct redo *e, struct store_request *request, uint64_t now_ns)
 {
     bool failed = request->error != 0 && request->error != TROUPE_EFENCED;
     if (e->outcome == REDO_PENDING)
-        snprintf(e->trouble, sizeof e->trouble, "%s", failed ? request->errmsg : "");
+        snprintf(e->problem, sizeof e->problem, "%s", failed ? request->errmsg : "");
     if (request->server != 0 && request->server != e->server) {
         e->outdated |= e->step != STEP_LOOK || request->server < e->server;
         e->server = request->server > e->server ? request->server : e->server;
@@ -632,13 +632,13 @@ void redo_report(const struct redo *e, struct redo_report *report)
                                    .missing = e->reader.missing,
                                    .left_out = e->left_out,
                                    .blamed_pid = e->blamed_pid,
-                                   .trouble = e->trouble,
+                                   .problem = e->problem,
                                    .partitions = e->partitions,
                                    .partitions_n = e->partitions_n};
-    if (e->trouble[0] == '\0' && e->rescue != NULL)
-        report->trouble = rescue_obstacle(e->rescue);
-    if (report->trouble[0] == '\0')
-        report->trouble = e->why;
+    if (e->problem[0] == '\0' && e->rescue != NULL)
+        report->problem = rescue_obstacle(e->rescue);
+    if (report->problem[0] == '\0')
+        report->problem = e->why;
     size_t n = 0;
     const struct rescue_partition *p = e->rescue == NULL ? NULL : rescue_partitions(e->rescue, &n);
     report->written_n = count_written(e->partitions, e->partitions_n) + count_written(p, n);

@@ -60,7 +60,7 @@ struct redo_report {
     const struct rescue_partition
         *partitions; /* with records, ascending; all, once it is settled */
     size_t partitions_n;
-    const char *trouble; /* the store's last answer, if an error, or why rows wait; or "" */
+    const char *problem; /* the store's last answer, if an error, or why rows wait; or "" */
 };
 
 struct redo;

@@ -52,7 +52,7 @@ static void start(struct crash_recovery *b)
 static void begin(struct crash_recovery *b)
 {
     b->faults = 0;
-    b->board->trouble[0] = '\0';
+    b->board->problem[0] = '\0';
     atomic_store(&b->board->records_n, UINT64_MAX);
     atomic_store(&b->board->written_n, 0);
     /* A lock on a SQLite file delays the first read by seconds. */
@@ -120,7 +120,7 @@ static void hold(struct crash_recovery *b)
 static void held_ended(struct crash_recovery *b, size_t slot, int outcome)
 {
     b->held[slot].pid = 0;
-    b->board->held_trouble[0] = '\0';
+    b->board->held_problem[0] = '\0';
     if (outcome == REDO_SETTLED || outcome == REDO_EMPTY)
         trail_files_end_held(&b->files, slot, NULL);
     else if (outcome == REDO_UNREADABLE || outcome == REDO_OTHER_CLUSTER)

@@ -19,7 +19,7 @@
 #include "node/shell/guardian/trail_file.h"
 #include "storage/store.h"
 
-enum { CRASH_RECOVERY_TROUBLE_BYTES = 192 };
+enum { CRASH_RECOVERY_PROBLEM_BYTES = 192 };
 
 /* Memory that the guardian shares with all its children. */
 struct crash_recovery_board {
@@ -30,8 +30,8 @@ struct crash_recovery_board {
     _Atomic uint64_t buried;   /* the generation of a run whose trail was written; 0: none */
     /* Why the writing waits, or "". Without a lock: a reader may get two texts mixed, but the
      * last byte is always 0. */
-    char trouble[CRASH_RECOVERY_TROUBLE_BYTES];
-    char held_trouble[CRASH_RECOVERY_TROUBLE_BYTES]; /* the same for held trails */
+    char problem[CRASH_RECOVERY_PROBLEM_BYTES];
+    char held_problem[CRASH_RECOVERY_PROBLEM_BYTES]; /* the same for held trails */
     /* A later deadline for the stop, set by a node that waits for tasks or is still writing another
      * node's records. */
     _Atomic uint64_t stop_delayed_ns;

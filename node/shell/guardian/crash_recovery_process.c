@@ -238,7 +238,7 @@ static void tell_held(const struct redo_report *r)
     if (list(text, r, count_unwritten, &next, NAMED_MAX) > 0)
         log_line(LOG_LEVEL_WARN,
                  "some partitions wait until the store accepts the rest of the trail", "entities",
-                 t.entities, "partitions", t.partitions, "why", r->trouble, "by_partition", text,
+                 t.entities, "partitions", t.partitions, "why", r->problem, "by_partition", text,
                  NULL);
 }
 
@@ -265,7 +265,7 @@ static void tell_outcome(const struct process *p, const struct redo_report *r)
     else if (r->outcome == REDO_SETTLED || r->outcome == REDO_HELD)
         tell_settled(p, r);
     else if (r->outcome == REDO_REFUSED)
-        log_line(LOG_LEVEL_WARN, "the store rejected the trail", "why", r->trouble, NULL);
+        log_line(LOG_LEVEL_WARN, "the store rejected the trail", "why", r->problem, NULL);
 }
 
 /* ---- the trail: writing it ---- */
@@ -278,13 +278,13 @@ static void note_progress(struct process *p, const struct redo_report *r, uint64
         atomic_store(&board->records_n, r->records_n - r->left_out);
         atomic_store(&board->written_n, r->written_n);
     }
-    strncpy(p->resumed ? board->held_trouble : board->trouble, r->trouble,
-            sizeof board->trouble - 1);
-    if (r->trouble[0] == '\0' || now_ns < p->tell_ns || r->outcome != REDO_PENDING)
+    strncpy(p->resumed ? board->held_problem : board->problem, r->problem,
+            sizeof board->problem - 1);
+    if (r->problem[0] == '\0' || now_ns < p->tell_ns || r->outcome != REDO_PENDING)
         return;
     p->tell_ns = now_ns + WAIT_TOLD_MS * NS_PER_MS;
     log_line(LOG_LEVEL_WARN, "trail recovery is waiting for the store", "entities",
-             number(left, r->records_n - r->written_n), "why", r->trouble, NULL);
+             number(left, r->records_n - r->written_n), "why", r->problem, NULL);
     log_flush(true);
 }
 

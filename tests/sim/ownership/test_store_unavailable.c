@@ -153,7 +153,7 @@ static void the_start_tells_that_claims_are_refused(void **state)
 }
 
 /* What the status says of it: since when it does not work, in ms; 0: it does. */
-static uint64_t trouble_ms(const char *doing)
+static uint64_t condition_ms(const char *doing)
 {
     uint64_t ms = 0;
     struct ask *a = send_off(prepare("$node", "self", "status", 0));
@@ -188,14 +188,14 @@ static void saves_that_fail_show_while_all_else_works(void **state)
             pass_ms(1200);
             assert_status(cold, TROUPE_OK);
             assert_false(stats().store_ok);
-            assert_in_range(trouble_ms("saving entities"), k * 1200, k * 1250 + 100);
-            assert_int_equal(trouble_ms("renewing the lease"), 0);
+            assert_in_range(condition_ms("saving entities"), k * 1200, k * 1250 + 100);
+            assert_int_equal(condition_ms("renewing the lease"), 0);
         }
         assert_int_equal(single.warns_n, 1);
         refuse(STORE_SAVE, 0);
         pass_ms(4000);
         assert_true(stats().store_ok);
-        assert_int_equal(trouble_ms("saving entities"), 0);
+        assert_int_equal(condition_ms("saving entities"), 0);
     }
 }
 
@@ -210,8 +210,8 @@ static void renewals_that_fail_show_while_all_else_works(void **state)
         call("1", "put", k + 1);
         pass_ms(300);
         assert_false(stats().store_ok);
-        assert_in_range(trouble_ms("renewing the lease"), 100, 5000);
-        assert_int_equal(trouble_ms("saving entities"), 0);
+        assert_in_range(condition_ms("renewing the lease"), 100, 5000);
+        assert_int_equal(condition_ms("saving entities"), 0);
     }
     assert_int_equal(single.warns_n, 1);
     refuse(STORE_RENEW, 0);
@@ -243,14 +243,14 @@ static void what_hangs_shows(void **state)
         assert_true(stats().store_ok);
         pass_ms(3200);
         assert_false(stats().store_ok);
-        assert_in_range(trouble_ms(cases[i].doing), cases[i].from_ms, 8000);
+        assert_in_range(condition_ms(cases[i].doing), cases[i].from_ms, 8000);
         refuse(cases[i].op, 0);
         testcluster_release(&t); /* the connections break */
         pass_ms(4000);
         if (cases[i].op == STORE_LOAD) /* nobody waits for it any more, so it is not tried again */
             pass_ms(32000);
         assert_true(stats().store_ok);
-        assert_int_equal(trouble_ms(cases[i].doing), 0);
+        assert_int_equal(condition_ms(cases[i].doing), 0);
     }
 }
 
@@ -276,7 +276,7 @@ static void what_waits_for_its_turn_shows(void **state)
     assert_true(stats().store_ok);
     pass_ms(2000);
     assert_false(stats().store_ok);
-    assert_in_range(trouble_ms("saving entities"), 3000, 4500);
+    assert_in_range(condition_ms("saving entities"), 3000, 4500);
     pass_ms((uint64_t)CALLS * ROW_MS);
     assert_true(stats().store_ok);
 }

@@ -27,7 +27,7 @@ bool catalogue_message(const char *line, char message[CATALOGUE_TEXT_BYTES], boo
 /* Finds the entry of a message; zeroed if there is none. "…" in an entry matches anything. */
 struct catalogue_entry catalogue_find(const char *message);
 
-/* Finds a cause of trouble by its name, such as store_away, in the table of
+/* Finds the cause of a health condition by its name, such as store_away, in the table of
  * docs/reference/metrics.md; zeroed if there is none. */
 struct catalogue_entry catalogue_find_cause(const char *name);
 

@@ -49,7 +49,7 @@ struct drain {
     uint32_t wait_ms;
     struct troupe_client *client; /* of the node itself */
     uint32_t first;               /* partitions at the beginning */
-    bool trouble_told;
+    bool condition_told;
     uint64_t begun_ms, told_ms,
         alone_ms; /* since then nobody can take its partitions; 0: somebody */
 };
@@ -177,10 +177,10 @@ static void tell_progress(struct drain *d, uint32_t left)
 }
 
 /* Tells once what keeps the node from saving, as partitions with unsaved changes do not move. */
-static void tell_trouble(struct drain *d, const Troupe__Rpc__NodeStatus *s)
+static void tell_condition(struct drain *d, const Troupe__Rpc__NodeStatus *s)
 {
-    bool told = d->trouble_told;
-    d->trouble_told = s->n_store_troubles > 0;
+    bool told = d->condition_told;
+    d->condition_told = s->n_store_troubles > 0;
     for (size_t i = 0; i < s->n_store_troubles && !told && !d->common.json; i++) {
         if (isatty(STDERR_FILENO) != 0)
             terminal_wipe_line();
@@ -243,7 +243,7 @@ static int wait_drained(struct drain *d)
             left = view.status->partitions_owned;
             bool alone = left > 0 && is_alone(d, view.members);
             if (left > 0)
-                tell_trouble(d, view.status);
+                tell_condition(d, view.status);
             if (d->alone_ms == 0)
                 tell_progress(d, left);
             if (left == 0 && !gives(view.transfers))

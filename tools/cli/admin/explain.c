@@ -12,7 +12,7 @@ enum { ENTRIES_MAX = 1024, WORDS_MAX = 512, LINE_WIDTH = 100 };
 
 static const char about[] =
     "Explain a warning or error from a node's log, and what to do about it. TEXT is a log line\n"
-    "or part of its message, or a cause of trouble such as store_away. With -, read a log (logfmt\n"
+    "or part of its message, or a health condition such as store_away. With -, read a log (logfmt\n"
     "or JSON) from standard input and explain each distinct warning and error. Does not connect\n"
     "to a node.\n"
     "\n"

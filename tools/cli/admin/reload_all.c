@@ -1,8 +1,9 @@
 /* See reload_all.h. Nothing is reloaded unless all live nodes answer.
  *
- * A node counts as healthy when it has had workers and no new trouble for STEADY_MS. Troubles from
- * before the deploy do not count, because the release may be their fix. Nor do the troubles that
- * last until all nodes have the same code, or that an operator can end only then. */
+ * A node counts as healthy when it has had workers and no new health condition for STEADY_MS.
+ * Health conditions from before the deploy do not count, because the release may be their fix. Nor
+ * do the health conditions that last until all nodes have the same code, or that an operator can
+ * end only then. */
 #include "tools/cli/admin/reload_all.h"
 
 #include <stdarg.h>

@@ -70,7 +70,7 @@ static void note_missing(json_t *node, const char *part, const char *why)
     json_object_set_new(json_object_get(node, "missing"), part, view_text_json(why));
 }
 
-/* Returns how long to wait for a part: not long for a store that is known to be in trouble. */
+/* Returns how long to wait for a part: not long for a store that is known to be failing. */
 static uint32_t timeout_of(const struct report *r, const struct part *part, size_t i)
 {
     uint32_t ms = r->common->timeout_ms;

@@ -21,7 +21,7 @@ struct review {
     bool has_noted_parked, has_noted_connections;
     /* The subject of the next lines; each can be NULL. */
     const char *node;
-    const Troupe__Rpc__Trouble *trouble;
+    const Troupe__Rpc__Trouble *condition;
 };
 
 static char *format_line(struct arena *arena, const char *format, va_list args)
@@ -42,7 +42,7 @@ static void note(struct review *c, const char *format, ...) __attribute__((forma
 static void add_to_digest(struct review *c, struct digest *digest, const char *format,
                           const char *text, bool is_critical)
 {
-    const Troupe__Rpc__Trouble *t = c->trouble;
+    const Troupe__Rpc__Trouble *t = c->condition;
     bool repeats = t != NULL && strcmp(t->cause, "link_cut") == 0; /* reported for each peer */
     const struct digest_line line = {
         .node = c->node,
@@ -355,10 +355,10 @@ static void judge_answer(struct review *c, const struct cluster_node *n)
         reason(c, "%s: it belongs to another cluster, %s (%s), and uses a different store", n->name,
                s->cluster, s->cluster_uid);
     for (size_t i = 0; i < s->n_troubles; i++) {
-        c->trouble = s->troubles[i];
+        c->condition = s->troubles[i];
         pass_on(c, n->name, s->troubles[i]);
     }
-    c->trouble = NULL;
+    c->condition = NULL;
     if (s->version[0] == '\0' && s->store[0] == '\0') /* end users get only the node's identity */
         reason(c, "%s: it is %s; checking its health needs the role observe", n->name, s->state);
 }

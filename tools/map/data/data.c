@@ -366,8 +366,8 @@ static void note_map(struct data *d, const struct refers_map *m)
 
 static void note_limits(struct data *d)
 {
-    for (size_t i = 0; i < json_array_size(d->refers.troubles); i++)
-        note(d, true, "%s", json_string_value(json_array_get(d->refers.troubles, i)));
+    for (size_t i = 0; i < json_array_size(d->refers.problems); i++)
+        note(d, true, "%s", json_string_value(json_array_get(d->refers.problems, i)));
     for (const struct refers_map *m = d->refers.maps; m != NULL; m = m->next)
         note_map(d, m);
     for (size_t i = 0; i < d->view.kinds->n_kinds; i++) {

@@ -31,8 +31,8 @@ static bool find_places(struct forget *f)
         const struct forget_subject *same = first_of_kind(f, s);
         s->places = same != s ? same->places : refers_find(&f->refers, s->entry->kind);
     }
-    const char *trouble = json_string_value(json_array_get(f->refers.troubles, 0));
-    return trouble == NULL || db_fail(&f->session.db, "%s. See `troupe map`", trouble);
+    const char *problem = json_string_value(json_array_get(f->refers.problems, 0));
+    return problem == NULL || db_fail(&f->session.db, "%s. See `troupe map`", problem);
 }
 
 static bool is_clear(const struct forget *f, const struct forget_subject *s)

@@ -23,9 +23,9 @@ static struct words words_in(const struct refers *r, const char *sql)
     return words_of(&db_of(r)->arena, sql, db_of(r)->dialect == SQL_SQLITE);
 }
 
-static void add_trouble(struct refers *r, const char *kind, const char *why)
+static void add_problem(struct refers *r, const char *kind, const char *why)
 {
-    json_array_append_new(r->troubles,
+    json_array_append_new(r->problems,
                           view_text_json(db_printf(db_of(r), "the map of %s: %s", kind, why)));
 }
 
@@ -52,12 +52,12 @@ static const struct table *table_named(const struct refers *r, const struct refe
     return table;
 }
 
-/* Returns the table of that name; NULL after noting the trouble. */
+/* Returns the table of that name; NULL after noting the problem. */
 static const struct table *look_up(struct refers *r, const struct refers_map *m, const char *name)
 {
     const struct table *table = table_named(r, m, name);
     if (table == NULL)
-        add_trouble(r, m->map.kind, db_of(r)->error);
+        add_problem(r, m->map.kind, db_of(r)->error);
     return table;
 }
 
@@ -159,7 +159,7 @@ bool refers_open(struct refers *r, struct map_session *s, const Troupe__Rpc__Nod
     const struct maps_ops *ops = s->db.dialect == SQL_POSTGRES ? &maps_postgres : &maps_sqlite;
     struct db_rows rows;
     struct sqlmap_mistake mistake;
-    *r = (struct refers){.session = s, .troubles = json_array()};
+    *r = (struct refers){.session = s, .problems = json_array()};
     if (!map_find_cluster(s) || !is_of_node(s, status) || !ops->list(s, &rows))
         return false;
     struct refers_map **end = &r->maps;
@@ -167,7 +167,7 @@ bool refers_open(struct refers *r, struct map_session *s, const Troupe__Rpc__Nod
         struct refers_map *m = make(r, sizeof *m);
         if (!sqlmap_parse_stored(&m->map, troupe_bytes_of(db_cell(&rows, i, MAPS_SOURCE)),
                                  s->db.dialect, &s->db.arena, &mistake)) {
-            add_trouble(r, db_cell(&rows, i, MAPS_KIND), mistake.why);
+            add_problem(r, db_cell(&rows, i, MAPS_KIND), mistake.why);
             continue;
         }
         add_tables(r, m);
@@ -180,7 +180,7 @@ bool refers_open(struct refers *r, struct map_session *s, const Troupe__Rpc__Nod
 
 void refers_close(struct refers *r)
 {
-    json_decref(r->troubles);
+    json_decref(r->problems);
 }
 
 const struct refers_map *refers_map_of(const struct refers *r, const char *kind)
@@ -283,7 +283,7 @@ static void add_children(struct search *s, const struct refers_table *to)
     struct db *db = db_of(s->refers);
     struct table **children = catalog_children(&db->arena, db, to->table);
     if (children == NULL)
-        add_trouble(s->refers, s->kind, db->error);
+        add_problem(s->refers, s->kind, db->error);
     for (size_t i = 0; children != NULL && children[i] != NULL; i++)
         add_child(s, children[i], to);
 }
@@ -295,12 +295,12 @@ static void add_line(struct search *s, const struct refers_map *m, const struct 
     const struct table *table = table_named(s->refers, m, line->table);
     const struct refers_table *t = table == NULL ? NULL : table_in(m, table->sql);
     struct words name = words_in(s->refers, line->column);
-    if (t == NULL) /* among the troubles already */
+    if (t == NULL) /* among the problems already */
         return;
     const struct column *column =
         name.n == 1 ? words_column(table, name.at[0].text, db->dialect == SQL_SQLITE) : NULL;
     if (column == NULL) {
-        add_trouble(
+        add_problem(
             s->refers, m->map.kind,
             db_printf(db, "line %u: %s has no column %s", line->line, table->sql, line->column));
         return;

@@ -36,7 +36,7 @@ struct refers_place {
 struct refers {
     struct map_session *session;
     struct refers_map *maps;
-    json_t *troubles; /* texts: what could not be looked at */
+    json_t *problems; /* texts: what could not be looked at */
 };
 
 /* Reads the maps of the cluster, which must be that of the node with this status. refers_close in
@@ -46,7 +46,7 @@ bool refers_open(struct refers *refers, struct map_session *session,
 void refers_close(struct refers *refers);
 /* Returns a kind's map; NULL: it has none. */
 const struct refers_map *refers_map_of(const struct refers *refers, const char *kind);
-/* Returns the places of entities of a kind, their own rows first. May add troubles. */
+/* Returns the places of entities of a kind, their own rows first. May add problems. */
 const struct refers_place *refers_find(struct refers *refers, const char *kind);
 
 /* ---- refers_query.c ---- */

@@ -118,7 +118,7 @@ static bool print_writers(struct map_session *s, const struct db_rows *rows)
     return ok;
 }
 
-static bool print_troubles(struct map_session *s, const struct map_facts *f, const char *misfit)
+static bool print_problems(struct map_session *s, const struct map_facts *f, const char *misfit)
 {
     const char *faults = old_draft_faults(&s->db, f->source);
     if (faults != NULL)
@@ -202,7 +202,7 @@ static int print_all(struct map_session *s, const struct db_rows *rows, bool jso
         if (json && i > 0)
             putchar(',');
         if (!(json ? print_json(s, &facts, misfit, conflicts_n)
-                   : print_troubles(s, &facts, misfit)))
+                   : print_problems(s, &facts, misfit)))
             return map_failed(s, NULL);
         if (!json && conflicts_n > 0)
             printf("%s: %" PRIu64

@@ -412,11 +412,11 @@ static void a_kind_has_a_column_for_each_minute(void **state)
     note->crashes_n = 0;
 }
 
-/* ---- troubles ---- */
+/* ---- health conditions ---- */
 
-/* Checks that status and metrics tell of these troubles, and of no others. samples: their labels,
- * one after the other; part: of the last one's text. */
-static void expect_troubles(const char *samples, const char *part)
+/* Checks that status and metrics tell of these health conditions, and of no others. samples: their
+ * labels, one after the other; part: of the last one's text. */
+static void expect_conditions(const char *samples, const char *part)
 {
     static const char name[] = "\ntroupe_trouble";
     Troupe__Rpc__MetricsRequest in = TROUPE__RPC__METRICS_REQUEST__INIT;
@@ -463,23 +463,23 @@ static void fail_at(enum store_op op, enum store_obstacle obstacle, const char *
 static void a_store_that_fails_is_one_cause(void **state)
 {
     (void)state;
-    expect_troubles("{cause=\"partitions_unowned\"}", "partitions have no owner");
+    expect_conditions("{cause=\"partitions_unowned\"}", "partitions have no owner");
     share_with_neighbour();
-    expect_troubles("", NULL);
+    expect_conditions("", NULL);
     fail_at(STORE_SAVE, STORE_OBSTACLE_WAITING, "lock timeout");
-    expect_troubles("{cause=\"store_fails\"}", "saving entities is failing (for 100 ms): lock");
+    expect_conditions("{cause=\"store_fails\"}", "saving entities is failing (for 100 ms): lock");
     fail_at(STORE_SAVE, STORE_OBSTACLE_UNKNOWN, "no answer");
     fail_at(STORE_RENEW, STORE_OBSTACLE_WAITING, "Zeitüberschreitung einer Sperre");
-    expect_troubles("{cause=\"store_fails\"}", "is failing");
+    expect_conditions("{cause=\"store_fails\"}", "is failing");
     fail_at(STORE_RENEW, STORE_OBSTACLE_UNKNOWN, "no route to standby-db, whose disk is full");
     parts->self.phase = RUNTIME_SUSPENDED;
-    expect_troubles("{cause=\"store_away\"}", "is failing");
+    expect_conditions("{cause=\"store_away\"}", "is failing");
     fail_at(STORE_SAVE, STORE_OBSTACLE_DISK_FULL, "kein Speicherplatz mehr verfügbar");
-    expect_troubles("{cause=\"store_full\"}", "is failing");
+    expect_conditions("{cause=\"store_full\"}", "is failing");
     parts->self.phase = RUNTIME_SERVING;
 }
 
-static void troubles_name_their_kind_or_node(void **state)
+static void conditions_name_their_kind_or_node(void **state)
 {
     (void)state;
     struct kind *k = &parts->kinds.all[0];
@@ -487,18 +487,18 @@ static void troubles_name_their_kind_or_node(void **state)
     char samples[128];
     k->breaker = (struct breaker){.tripped = true, .why = "16 have crashed"};
     snprintf(samples, sizeof samples, "{cause=\"kind_held\",kind=\"%s\"}", k->def->name);
-    expect_troubles(samples, ": 16 have crashed");
+    expect_conditions(samples, ": 16 have crashed");
     k->breaker = (struct breaker){0};
     n->suspect = true;
-    expect_troubles("{cause=\"node_suspect\",member=\"n2\"}", "n2 does not answer");
+    expect_conditions("{cause=\"node_suspect\",member=\"n2\"}", "n2 does not answer");
     n->suspect = false;
     n->state = GOSSIP_DEAD;
-    expect_troubles("{cause=\"node_dead\",member=\"n2\"}", "n2 has died");
+    expect_conditions("{cause=\"node_dead\",member=\"n2\"}", "n2 has died");
     n->forgotten_generation = n->generation + 1;
-    expect_troubles("", NULL);
+    expect_conditions("", NULL);
     n->forgotten_generation = 0;
     n->state = GOSSIP_LEFT;
-    expect_troubles("", NULL);
+    expect_conditions("", NULL);
 }
 
 static void a_lack_of_database_connections_is_told(void **state)
@@ -507,14 +507,14 @@ static void a_lack_of_database_connections_is_told(void **state)
     share_with_neighbour();
     f->store_allowed = 97;
     f->store_used = 90;
-    expect_troubles("", NULL);
+    expect_conditions("", NULL);
     f->store_is_low = true;
-    expect_troubles("{cause=\"connections_low\"}", "90 of 97 in use)");
+    expect_conditions("{cause=\"connections_low\"}", "90 of 97 in use)");
     f->store_used = 97;
-    expect_troubles("{cause=\"connections_low\"}", "so new nodes cannot start");
+    expect_conditions("{cause=\"connections_low\"}", "so new nodes cannot start");
     f->store_is_low = false;
     f->store_shares_lease = true;
-    expect_troubles("{cause=\"connection_shared\"}", "share its lease connection");
+    expect_conditions("{cause=\"connection_shared\"}", "share its lease connection");
 }
 
 static void the_end_of_a_certificate_is_told(void **state)
@@ -524,15 +524,15 @@ static void the_end_of_a_certificate_is_told(void **state)
     uint64_t now_s = parts->fx.now.wall_ms / 1000;
     share_with_neighbour();
     *ends_s = now_s + 31 * 86400;
-    expect_troubles("", NULL);
+    expect_conditions("", NULL);
     *ends_s = now_s + 3 * 86400 + 60;
-    expect_troubles("{cause=\"certificate_ends\"}", "expires in 3 d 0 h");
+    expect_conditions("{cause=\"certificate_ends\"}", "expires in 3 d 0 h");
     *ends_s = now_s;
-    expect_troubles("{cause=\"certificate_ended\"}", "has expired");
+    expect_conditions("{cause=\"certificate_ended\"}", "has expired");
     parts->self.drain_asked = true; /* as the node does by itself */
-    expect_troubles("{cause=\"certificate_ended\"}", "has expired");
+    expect_conditions("{cause=\"certificate_ended\"}", "has expired");
     *ends_s = 0;
-    expect_troubles("{cause=\"drained\"}", "drained by an operator");
+    expect_conditions("{cause=\"drained\"}", "drained by an operator");
 }
 
 #define SCENARIO(name) cmocka_unit_test_setup_teardown(name, open_scenario, close_scenario)
@@ -553,7 +553,7 @@ int main(void)
         SCENARIO(lines_that_never_reach_the_driver_count_as_lost),
         SCENARIO(a_kind_has_a_column_for_each_minute),
         SCENARIO(a_store_that_fails_is_one_cause),
-        SCENARIO(troubles_name_their_kind_or_node),
+        SCENARIO(conditions_name_their_kind_or_node),
         SCENARIO(a_lack_of_database_connections_is_told),
         SCENARIO(the_end_of_a_certificate_is_told),
     };

@@ -148,7 +148,7 @@ static void a_full_trail_is_told_for_some_seconds(void **state)
     stats.trail.full = 3;
     for (int second = 1; second <= PRESSURE_SECONDS + 1; second++) {
         struct arena arena;
-        struct troubles list = {.arena = &arena};
+        struct health_conditions list = {.arena = &arena};
         arena_init(&arena, 0, 0);
         pressure_note(&ops.pressure, &stats);
         struct pressure_sums sums = pressure_sum(&ops.pressure, 0);

@@ -75,7 +75,7 @@ static void sentences_say_what_is_wrong(void **state)
     };
     for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
         struct arena arena;
-        struct troubles list = {.arena = &arena};
+        struct health_conditions list = {.arena = &arena};
         arena_init(&arena, 0, 0);
         pressure_judge(&cases[i].sums, cases[i].slow_commit_ms, cases[i].slow_call_ms, &list);
         assert_int_equal(list.n, cases[i].part != NULL);
@@ -101,7 +101,7 @@ static void what_is_slow_has_one_cause(void **state)
     };
     for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
         struct arena arena;
-        struct troubles list = {.arena = &arena};
+        struct health_conditions list = {.arena = &arena};
         struct pressure_sums sums = {.commits = 50,
                                      .commit_mean_us = 120000,
                                      .calls = 100,
@@ -110,7 +110,7 @@ static void what_is_slow_has_one_cause(void **state)
                                      .cpu_percent = cases[i].cpu_percent};
         arena_init(&arena, 0, 0);
         if (cases[i].busy)
-            troubles_add(&list, CAUSE_KIND_BUSY, "venue", "busy");
+            health_conditions_add(&list, CAUSE_KIND_BUSY, "venue", "busy");
         pressure_judge(&sums, 50, 100, &list);
         assert_true(list.n >= 2);
         for (size_t k = 0; k < list.n; k++) {

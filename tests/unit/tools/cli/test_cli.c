@@ -596,9 +596,9 @@ static void status_tells_how_the_node_is(void **state)
     f->world.status.store_ok = false;
     f->world.status.store_error = error;
     char text[] = "it cannot use its store: disk full";
-    Troupe__Rpc__Trouble trouble = TROUPE__RPC__TROUBLE__INIT, *troubles[] = {&trouble};
-    trouble.text = text;
-    f->world.status.troubles = troubles;
+    Troupe__Rpc__Trouble condition = TROUPE__RPC__TROUBLE__INIT, *conditions[] = {&condition};
+    condition.text = text;
+    f->world.status.troubles = conditions;
     f->world.status.n_troubles = 1;
     assert_int_equal(RUN(f, command_status, "status", "--one"), EXIT_ANSWERED);
     assert_non_null(strstr(f->out, "NOT USABLE: disk full"));

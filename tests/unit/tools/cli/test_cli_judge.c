@@ -71,14 +71,14 @@ static void show_and_fail(const char *part)
     fail_msg("no \"%s\" in:\n%s", part, text);
 }
 
-/* Makes node i report one trouble about itself. */
+/* Makes node i report one health condition about itself. */
 static void report(unsigned i, const char *level, const char *text)
 {
-    static Troupe__Rpc__Trouble troubles[CLI_NODES_MAX], *lists[CLI_NODES_MAX];
-    troupe__rpc__trouble__init(&troubles[i]);
-    troubles[i].level = cli_text(level);
-    troubles[i].text = cli_text(text);
-    lists[i] = &troubles[i];
+    static Troupe__Rpc__Trouble conditions[CLI_NODES_MAX], *lists[CLI_NODES_MAX];
+    troupe__rpc__trouble__init(&conditions[i]);
+    conditions[i].level = cli_text(level);
+    conditions[i].text = cli_text(text);
+    lists[i] = &conditions[i];
     cluster.status[i].troubles = &lists[i];
     cluster.status[i].n_troubles = 1;
 }
@@ -203,16 +203,16 @@ static void partitions_that_nobody_serves_degrade(void **state)
 static void parked_messages_are_noted_once(void **state)
 {
     (void)state;
-    Troupe__Rpc__Trouble trouble = TROUPE__RPC__TROUBLE__INIT, *troubles[] = {&trouble};
-    trouble.cause = cli_text("messages_parked");
-    trouble.level = cli_text("note");
-    trouble.text = cli_text("2 are parked");
-    cluster.status[1].troubles = cluster.status[2].troubles = troubles;
+    Troupe__Rpc__Trouble condition = TROUPE__RPC__TROUBLE__INIT, *conditions[] = {&condition};
+    condition.cause = cli_text("messages_parked");
+    condition.level = cli_text("note");
+    condition.text = cli_text("2 are parked");
+    cluster.status[1].troubles = cluster.status[2].troubles = conditions;
     cluster.status[1].n_troubles = cluster.status[2].n_troubles = 1;
     expect(HEALTHY, NULL);
     assert_int_equal(verdict.notes_n, 1);
     assert_string_equal(verdict.notes[0], "2 are parked");
-    trouble.cause = cli_text("connections_low"); /* the same holds for the nodes' database */
+    condition.cause = cli_text("connections_low"); /* the same holds for the nodes' database */
     expect(HEALTHY, NULL);
     assert_int_equal(verdict.notes_n, 1);
 }
@@ -221,25 +221,25 @@ static void parked_messages_are_noted_once(void **state)
 static void the_words_of_a_node_are_passed_on(void **state)
 {
     (void)state;
-    Troupe__Rpc__Trouble trouble = TROUPE__RPC__TROUBLE__INIT, *troubles[] = {&trouble};
-    trouble.text = cli_text("the roof leaks");
-    trouble.title = cli_text("It rains");
-    trouble.advice = cli_text("Fetch a bucket.");
-    trouble.avoid = cli_text("Do not climb up.");
+    Troupe__Rpc__Trouble condition = TROUPE__RPC__TROUBLE__INIT, *conditions[] = {&condition};
+    condition.text = cli_text("the roof leaks");
+    condition.title = cli_text("It rains");
+    condition.advice = cli_text("Fetch a bucket.");
+    condition.avoid = cli_text("Do not climb up.");
     cluster.status[1].store_ok = false;
-    cluster.status[1].troubles = troubles;
+    cluster.status[1].troubles = conditions;
     cluster.status[1].n_troubles = 1;
-    trouble.level = cli_text("note");
+    condition.level = cli_text("note");
     expect(HEALTHY, NULL);
     assert_string_equal(verdict.notes[0], "node-2: the roof leaks");
-    trouble.level = cli_text("of a later version");
+    condition.level = cli_text("of a later version");
     expect(DEGRADED, "node-2: the roof leaks");
     assert_false(verdict.is_critical);
-    trouble.level = cli_text("critical");
-    trouble.of_cluster = true;
+    condition.level = cli_text("critical");
+    condition.of_cluster = true;
     expect(HEALTHY, NULL);
-    trouble.of_cluster = false;
-    cluster.status[2].troubles = troubles;
+    condition.of_cluster = false;
+    cluster.status[2].troubles = conditions;
     cluster.status[2].n_troubles = 1;
     judge(&view, &arena, &verdict);
     assert_int_equal(verdict.reasons_n, 2);

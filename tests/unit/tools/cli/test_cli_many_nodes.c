@@ -17,7 +17,7 @@ enum { MANY = CLI_NODES_MAX, TROUBLES_MAX = 32, LINES_MAX = 40, LINE_BYTES_MAX =
 
 static struct cli_cluster cluster;
 static struct cluster_node nodes[MANY];
-static Troupe__Rpc__Trouble troubles[MANY][TROUBLES_MAX], *trouble_at[MANY][TROUBLES_MAX];
+static Troupe__Rpc__Trouble conditions[MANY][TROUBLES_MAX], *condition_at[MANY][TROUBLES_MAX];
 static struct cluster_view view;
 static struct verdict verdict;
 static struct arena arena;
@@ -58,17 +58,17 @@ static int tear_down(void **state)
     return 0;
 }
 
-static void add_trouble(unsigned node, const char *level, const char *cause, const char *subject,
-                        const char *words)
+static void add_condition(unsigned node, const char *level, const char *cause, const char *subject,
+                          const char *words)
 {
     Troupe__Rpc__NodeStatus *s = &cluster.status[node];
-    Troupe__Rpc__Trouble *t = trouble_at[node][s->n_troubles] = &troubles[node][s->n_troubles];
+    Troupe__Rpc__Trouble *t = condition_at[node][s->n_troubles] = &conditions[node][s->n_troubles];
     troupe__rpc__trouble__init(t);
     t->level = cli_text(level);
     t->cause = cli_text(cause);
     t->subject = cli_text(subject);
     t->text = cli_text(words);
-    s->troubles = trouble_at[node];
+    s->troubles = condition_at[node];
     s->n_troubles++;
 }
 
@@ -142,9 +142,9 @@ static void a_shared_problem_is_shown_once(void **state)
 {
     (void)state;
     for (unsigned i = 0; i < MANY; i++) {
-        add_trouble(i, "degraded", "commits_slow", "",
-                    arena_printf(&arena, "commits take %u ms", i));
-        add_trouble(i, "note", "security", "", "there is no TLS");
+        add_condition(i, "degraded", "commits_slow", "",
+                      arena_printf(&arena, "commits take %u ms", i));
+        add_condition(i, "note", "security", "", "there is no TLS");
     }
     show();
     once("commits take");
@@ -158,8 +158,8 @@ static void a_critical_problem_of_the_last_node_comes_first(void **state)
 {
     (void)state;
     for (unsigned i = 0; i < MANY; i++)
-        add_trouble(i, "degraded", "kind_busy", cluster.names[i], "a kind is busy");
-    add_trouble(MANY - 1, "critical", "store_full", "", "the disk is full");
+        add_condition(i, "degraded", "kind_busy", cluster.names[i], "a kind is busy");
+    add_condition(MANY - 1, "critical", "store_full", "", "the disk is full");
     show();
     once("DEGRADED\n             node-128: the disk is full\n");
     once("and 117 more\n");
@@ -169,11 +169,11 @@ static void different_problems_stay_apart(void **state)
 {
     (void)state;
     for (unsigned i = 0; i < 3; i++) {
-        add_trouble(i, "critical", "store_fails", "", "saving fails");
-        add_trouble(i, "critical", "store_fails", "", "loading fails");
+        add_condition(i, "critical", "store_fails", "", "saving fails");
+        add_condition(i, "critical", "store_fails", "", "loading fails");
     }
-    add_trouble(3, "degraded", "kind_closed", "cart", "cart is not open");
-    add_trouble(4, "degraded", "kind_closed", "shop", "shop is not open");
+    add_condition(3, "degraded", "kind_closed", "cart", "cart is not open");
+    add_condition(4, "degraded", "kind_closed", "shop", "shop is not open");
     show();
     once("node-1: saving fails\n               similar for 2 other nodes: node-2, node-3\n");
     once("node-1: loading fails\n               similar for 2 other nodes: node-2, node-3\n");
@@ -184,8 +184,8 @@ static void cut_links_are_one_problem(void **state)
 {
     (void)state;
     for (unsigned i = 1; i <= TROUBLES_MAX; i++) {
-        add_trouble(0, "degraded", "link_cut", cluster.names[i], "a link is cut");
-        add_trouble(i, "degraded", "link_cut", cluster.names[0], "a link is cut");
+        add_condition(0, "degraded", "link_cut", cluster.names[i], "a link is cut");
+        add_condition(i, "degraded", "link_cut", cluster.names[0], "a link is cut");
     }
     show();
     once("a link is cut\n               similar for 32 other nodes");

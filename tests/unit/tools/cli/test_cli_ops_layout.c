@@ -466,13 +466,13 @@ static void a_store_that_does_not_do_everything_is_named(void **state)
     (void)state;
     struct checked c;
     Troupe__Rpc__NodeStatus status = TROUPE__RPC__NODE_STATUS__INIT;
-    Troupe__Rpc__StoreTrouble saves = TROUPE__RPC__STORE_TROUBLE__INIT, *trouble = &saves;
+    Troupe__Rpc__StoreTrouble saves = TROUPE__RPC__STORE_TROUBLE__INIT, *condition = &saves;
     make_checked(&c);
     saves.doing = cli_text("saving entities");
     saves.why = cli_text("disk full");
     if (c.nodes[1].status != NULL)
         status = *c.nodes[1].status;
-    status.store_troubles = &trouble;
+    status.store_troubles = &condition;
     status.n_store_troubles = 1;
     c.nodes[1].status = &status;
     look(&c);
@@ -540,10 +540,10 @@ static void a_drained_node_is_healthy(void **state)
     cluster.status[1].state = cli_text("draining");
     judge(&view, &arena, &verdict);
     assert_int_equal(verdict.code, EXIT_ANSWERED); /* it stops */
-    Troupe__Rpc__Trouble drained = TROUPE__RPC__TROUBLE__INIT, *troubles[] = {&drained};
+    Troupe__Rpc__Trouble drained = TROUPE__RPC__TROUBLE__INIT, *conditions[] = {&drained};
     drained.level = cli_text("note");
     drained.text = cli_text("drained by an operator, 16 partitions left");
-    cluster.status[1].troubles = troubles;
+    cluster.status[1].troubles = conditions;
     cluster.status[1].n_troubles = 1;
     cluster.status[1].drain_asked = true;
     judge(&view, &arena, &verdict);

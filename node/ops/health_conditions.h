@@ -1,7 +1,7 @@
-/* The causes of trouble with a node, and a list of troubles. A cause has a name that alerts
- * stand on, a level, and says what to do and what not to do; a trouble adds a sentence with the
- * particulars. diagnose.c and pressure.c find troubles; `$node status` and the metric
- * troupe_trouble tell them, and commands and pages only pass them on. */
+/* A node's health conditions: the reasons why it is not healthy. Each has a *cause*, whose name
+ * alerts rely on, with a level and advice. The condition adds a sentence with the particulars.
+ * diagnose.c and pressure.c find conditions. `$node status` and the metric troupe_trouble report
+ * them, and commands and pages only pass them on. */
 #ifndef TROUPE_NODE_TROUBLES_H
 #define TROUPE_NODE_TROUBLES_H
 
@@ -65,28 +65,28 @@ enum cause {
 /* See message Trouble in proto/status.proto. */
 struct cause_info {
     const char *name, *level, *title, *advice, *avoid;
-    const char *label; /* of the metric, for the trouble's subject; NULL: it has none */
+    const char *label; /* of the metric, for the health condition's subject; NULL: it has none */
     bool of_cluster;
 };
 
 extern const struct cause_info causes[CAUSES];
 
-struct trouble {
+struct health_condition {
     enum cause cause;
     const char *subject; /* the kind, the task or the other node; "": none */
     const char *text;    /* without the name of this node */
 };
 
 /* Begin with {.arena = arena}; everything lives there. */
-struct troubles {
+struct health_conditions {
     struct arena *arena;
-    struct trouble *all;
+    struct health_condition *all;
     size_t n, max;
     bool failed; /* out of memory: the list is not whole */
 };
 
-/* Adds a trouble. The subject is not copied; NULL stands for one that found no memory. */
-void troubles_add(struct troubles *list, enum cause cause, const char *subject, const char *format,
-                  ...) __attribute__((format(printf, 4, 5)));
+/* Adds a health condition. The subject is not copied; NULL stands for one that found no memory. */
+void health_conditions_add(struct health_conditions *list, enum cause cause, const char *subject,
+                           const char *format, ...) __attribute__((format(printf, 4, 5)));
 
 #endif

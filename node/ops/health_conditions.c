@@ -1,5 +1,5 @@
-/* See troubles.h. The name of a cause stays what it is: alerts of others rely on it. */
-#include "node/ops/troubles.h"
+/* See health_conditions.h. The name of a cause stays what it is: alerts of others rely on it. */
+#include "node/ops/health_conditions.h"
 
 #include <stdarg.h>
 #include <stdio.h>
@@ -181,12 +181,12 @@ const struct cause_info causes[CAUSES] = {
          true},
 };
 
-static bool make_room(struct troubles *list)
+static bool make_room(struct health_conditions *list)
 {
     if (list->n < list->max)
         return true;
     size_t max = list->max == 0 ? FIRST_MAX : 2 * list->max;
-    struct trouble *all = arena_calloc(list->arena, max, sizeof *all);
+    struct health_condition *all = arena_calloc(list->arena, max, sizeof *all);
     if (all == NULL)
         return false;
     if (list->n > 0)
@@ -196,8 +196,8 @@ static bool make_room(struct troubles *list)
     return true;
 }
 
-void troubles_add(struct troubles *list, enum cause cause, const char *subject, const char *format,
-                  ...)
+void health_conditions_add(struct health_conditions *list, enum cause cause, const char *subject,
+                           const char *format, ...)
 {
     char line[TEXT_BYTES];
     va_list args;
@@ -208,5 +208,5 @@ void troubles_add(struct troubles *list, enum cause cause, const char *subject, 
     if (text == NULL || subject == NULL || !make_room(list))
         list->failed = true;
     else
-        list->all[list->n++] = (struct trouble){cause, subject, text};
+        list->all[list->n++] = (struct health_condition){cause, subject, text};
 }
