@@ -50,8 +50,8 @@ int owner_map_init(struct owner_map *m, uint32_t partitions, uint32_t names_max)
         return TROUPE_ENOMEM;
     }
     memset(m->source_of, 0xFF, (names_max + (size_t)1) * sizeof *m->source_of);
-    for (uint32_t pid = 0; pid < partitions; pid++)
-        m->entries[pid].name = INTERN_NONE;
+    for (uint32_t partition_id = 0; partition_id < partitions; partition_id++)
+        m->entries[partition_id].name = INTERN_NONE;
     return 0;
 }
 
@@ -77,10 +77,10 @@ static struct troupe_bytes name_of(const struct owner_map *m, const struct owner
     return e->name == INTERN_NONE ? (struct troupe_bytes){0} : intern_bytes(&m->names, e->name);
 }
 
-struct owner owner_map_get(const struct owner_map *m, uint32_t pid)
+struct owner owner_map_get(const struct owner_map *m, uint32_t partition_id)
 {
-    INVARIANT(pid < m->partitions);
-    const struct owner_map_entry *e = &m->entries[pid];
+    INVARIANT(partition_id < m->partitions);
+    const struct owner_map_entry *e = &m->entries[partition_id];
     return (struct owner){.name = name_of(m, e), .epoch = e->epoch};
 }
 
@@ -92,10 +92,10 @@ static int compare(struct troupe_bytes a, struct troupe_bytes b)
 }
 
 /* As the protocol has it. */
-static uint64_t record_hash(uint32_t pid, struct troupe_bytes name, uint64_t epoch)
+static uint64_t record_hash(uint32_t partition_id, struct troupe_bytes name, uint64_t epoch)
 {
     uint8_t bytes[4 + 8 + OWNER_MAP_NAME_BYTES_MAX];
-    uint32_t pid_le = htole32(pid);
+    uint32_t pid_le = htole32(partition_id);
     uint64_t epoch_le = htole64(epoch);
     INVARIANT(name.len <= OWNER_MAP_NAME_BYTES_MAX);
     memcpy(bytes, &pid_le, 4);
@@ -106,23 +106,25 @@ static uint64_t record_hash(uint32_t pid, struct troupe_bytes name, uint64_t epo
 }
 
 /* An entry of which nothing has been heard counts for nothing. */
-static uint64_t entry_hash(const struct owner_map *m, uint32_t pid)
+static uint64_t entry_hash(const struct owner_map *m, uint32_t partition_id)
 {
-    const struct owner_map_entry *e = &m->entries[pid];
-    return owner_map__is_known(e) ? record_hash(pid, name_of(m, e), e->epoch) : 0;
+    const struct owner_map_entry *e = &m->entries[partition_id];
+    return owner_map__is_known(e) ? record_hash(partition_id, name_of(m, e), e->epoch) : 0;
 }
 
 /* How the record compares with what is there. */
-static int order(const struct owner_map *m, uint32_t pid, struct troupe_bytes name, uint64_t epoch)
+static int order(const struct owner_map *m, uint32_t partition_id, struct troupe_bytes name,
+                 uint64_t epoch)
 {
-    const struct owner_map_entry *e = &m->entries[pid];
+    const struct owner_map_entry *e = &m->entries[partition_id];
     return epoch != e->epoch ? (epoch > e->epoch ? 1 : -1) : compare(name, name_of(m, e));
 }
 
 /* Replaces the entry. False: there is no room for its name. */
-static bool put(struct owner_map *m, uint32_t pid, struct troupe_bytes name, uint64_t epoch)
+static bool put(struct owner_map *m, uint32_t partition_id, struct troupe_bytes name,
+                uint64_t epoch)
 {
-    struct owner_map_entry *e = &m->entries[pid];
+    struct owner_map_entry *e = &m->entries[partition_id];
     /* A name that is too long is not even hashed: a run of it may be thousands of records. */
     bool fits = name.len != 0 && name.len <= OWNER_MAP_NAME_BYTES_MAX;
     uint32_t number = fits ? intern_take(&m->names, name) : INTERN_NONE;
@@ -130,23 +132,24 @@ static bool put(struct owner_map *m, uint32_t pid, struct troupe_bytes name, uin
         m->refused++;
         return false;
     }
-    uint64_t was = entry_hash(m, pid);
+    uint64_t was = entry_hash(m, partition_id);
     if (e->name != INTERN_NONE)
         intern_drop(&m->names, e->name);
     e->name = number;
     e->epoch = epoch;
-    uint64_t change = entry_hash(m, pid) - was;
-    m->sums[pid >> m->chunk_bits] += change;
+    uint64_t change = entry_hash(m, partition_id) - was;
+    m->sums[partition_id >> m->chunk_bits] += change;
     m->sum += change;
     e->heard = m->now;
     return true;
 }
 
 /* Takes the record if it is greater than what is there. Returns whether it was. */
-static bool merge(struct owner_map *m, uint32_t pid, struct troupe_bytes name, uint64_t epoch)
+static bool merge(struct owner_map *m, uint32_t partition_id, struct troupe_bytes name,
+                  uint64_t epoch)
 {
-    INVARIANT(pid < m->partitions);
-    return order(m, pid, name, epoch) > 0 && put(m, pid, name, epoch);
+    INVARIANT(partition_id < m->partitions);
+    return order(m, partition_id, name, epoch) > 0 && put(m, partition_id, name, epoch);
 }
 
 /* Two records of the same hash cost no more than a look at the store. */
@@ -165,17 +168,18 @@ static void refute(struct owner_map_entry *e, uint64_t hash)
         e->refuted[e->refuted_n++ % OWNER_MAP_REFUTED] = (uint32_t)hash;
 }
 
-bool owner_map__hear_of(struct owner_map *m, uint32_t pid, struct troupe_bytes name, uint64_t epoch)
+bool owner_map__hear_of(struct owner_map *m, uint32_t partition_id, struct troupe_bytes name,
+                        uint64_t epoch)
 {
-    struct owner_map_entry *e = &m->entries[pid];
-    int more = order(m, pid, name, epoch);
+    struct owner_map_entry *e = &m->entries[partition_id];
+    int more = order(m, partition_id, name, epoch);
     if (more < 0 && owner_map__is_known(e) && m->now - e->heard >= OWNER_MAP_SETTLED_TICKS)
         m->doubts++;
     bool fits = name.len <= OWNER_MAP_NAME_BYTES_MAX;
-    bool wrong =
-        more > 0 && fits && e->refuted[0] != 0 && is_refuted(e, record_hash(pid, name, epoch));
+    bool wrong = more > 0 && fits && e->refuted[0] != 0 &&
+                 is_refuted(e, record_hash(partition_id, name, epoch));
     m->doubts += wrong;
-    return more > 0 && !wrong && merge(m, pid, name, epoch);
+    return more > 0 && !wrong && merge(m, partition_id, name, epoch);
 }
 
 /* ---- the store's word ---- */
@@ -186,32 +190,32 @@ void owner_map_set_time(struct owner_map *m, uint32_t ticks)
     m->now = ticks;
 }
 
-uint32_t owner_map_heard(const struct owner_map *m, uint32_t pid)
+uint32_t owner_map_heard(const struct owner_map *m, uint32_t partition_id)
 {
-    INVARIANT(pid < m->partitions);
-    return m->entries[pid].heard;
+    INVARIANT(partition_id < m->partitions);
+    return m->entries[partition_id].heard;
 }
 
-void owner_map_hear(struct owner_map *m, uint32_t pid)
+void owner_map_hear(struct owner_map *m, uint32_t partition_id)
 {
-    INVARIANT(pid < m->partitions);
-    m->entries[pid].heard = m->now;
+    INVARIANT(partition_id < m->partitions);
+    m->entries[partition_id].heard = m->now;
 }
 
-bool owner_map_correct(struct owner_map *m, uint32_t pid, struct troupe_bytes owner, uint64_t epoch,
-                       uint32_t asked)
+bool owner_map_correct(struct owner_map *m, uint32_t partition_id, struct troupe_bytes owner,
+                       uint64_t epoch, uint32_t asked)
 {
-    INVARIANT(pid < m->partitions && asked <= m->now);
-    struct owner_map_entry *e = &m->entries[pid];
-    uint64_t wrong = entry_hash(m, pid);
-    if (order(m, pid, owner, epoch) >= 0)
+    INVARIANT(partition_id < m->partitions && asked <= m->now);
+    struct owner_map_entry *e = &m->entries[partition_id];
+    uint64_t wrong = entry_hash(m, partition_id);
+    if (order(m, partition_id, owner, epoch) >= 0)
         return false;
-    if (e->heard >= asked || !put(m, pid, owner, epoch)) {
+    if (e->heard >= asked || !put(m, partition_id, owner, epoch)) {
         m->doubts++; /* the next look tells */
         return false;
     }
     refute(e, wrong);
-    owner_map__tell(m, pid);
+    owner_map__tell(m, partition_id);
     return true;
 }
 
@@ -220,14 +224,15 @@ uint64_t owner_map_doubts(const struct owner_map *m)
     return m->doubts;
 }
 
-bool owner_map_set(struct owner_map *m, uint32_t pid, struct troupe_bytes owner, uint64_t epoch)
+bool owner_map_set(struct owner_map *m, uint32_t partition_id, struct troupe_bytes owner,
+                   uint64_t epoch)
 {
-    INVARIANT(pid < m->partitions);
-    m->entries[pid].heard = m->now;
-    m->doubts += order(m, pid, owner, epoch) < 0; /* it should be the latest word */
-    if (!merge(m, pid, owner, epoch))
+    INVARIANT(partition_id < m->partitions);
+    m->entries[partition_id].heard = m->now;
+    m->doubts += order(m, partition_id, owner, epoch) < 0; /* it should be the latest word */
+    if (!merge(m, partition_id, owner, epoch))
         return false;
-    owner_map__tell(m, pid);
+    owner_map__tell(m, partition_id);
     return true;
 }
 
@@ -243,32 +248,32 @@ uint64_t owner_map_refused(const struct owner_map *m)
 
 /* ---- changes ---- */
 
-void owner_map__note_change(struct owner_map *m, uint32_t pid)
+void owner_map__note_change(struct owner_map *m, uint32_t partition_id)
 {
-    struct owner_map_entry *e = &m->entries[pid];
+    struct owner_map_entry *e = &m->entries[partition_id];
     if ((e->flags & OWNER_MAP_CHANGED) != 0)
         return;
     e->flags |= OWNER_MAP_CHANGED;
     e->change_next = OWNER_MAP_NONE;
     if (m->changes.tail == OWNER_MAP_NONE)
-        m->changes.head = pid;
+        m->changes.head = partition_id;
     else
-        m->entries[m->changes.tail].change_next = pid;
-    m->changes.tail = pid;
+        m->entries[m->changes.tail].change_next = partition_id;
+    m->changes.tail = partition_id;
     m->changes.n++;
 }
 
 uint32_t owner_map_next_change(struct owner_map *m)
 {
-    uint32_t pid = m->changes.head;
-    if (pid == OWNER_MAP_NONE)
-        return pid;
-    struct owner_map_entry *e = &m->entries[pid];
+    uint32_t partition_id = m->changes.head;
+    if (partition_id == OWNER_MAP_NONE)
+        return partition_id;
+    struct owner_map_entry *e = &m->entries[partition_id];
     INVARIANT((e->flags & OWNER_MAP_CHANGED) != 0 && m->changes.n > 0);
     e->flags &= (uint8_t)~OWNER_MAP_CHANGED;
     m->changes.head = e->change_next;
     if (m->changes.head == OWNER_MAP_NONE)
         m->changes.tail = OWNER_MAP_NONE;
     m->changes.n--;
-    return pid;
+    return partition_id;
 }

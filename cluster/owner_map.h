@@ -126,22 +126,23 @@ void owner_map_set_believes(struct owner_map *m, owner_map_believes_cb believes,
 /* Notes the word of the store that `owner` (empty: nobody; copied) has the partition at `epoch`.
  * True: it was new, and will be gossiped. False: it was known, or overtaken, or refused: there is
  * no room for another name, or the name is too long. */
-bool owner_map_set(struct owner_map *m, uint32_t pid, struct troupe_bytes owner, uint64_t epoch);
+bool owner_map_set(struct owner_map *m, uint32_t partition_id, struct troupe_bytes owner,
+                   uint64_t epoch);
 /* Sets the time, in ticks of OWNER_MAP_TICK_MS; 0 at first, and never less than before. */
 void owner_map_set_time(struct owner_map *m, uint32_t ticks);
 /* Returns when a record of the partition was last heard, from a peer or the store. */
-uint32_t owner_map_heard(const struct owner_map *m, uint32_t pid);
+uint32_t owner_map_heard(const struct owner_map *m, uint32_t partition_id);
 /* Notes that a peer has told what the map already has, and when. */
-void owner_map_hear(struct owner_map *m, uint32_t pid);
+void owner_map_hear(struct owner_map *m, uint32_t partition_id);
 /* Notes what the store said when it was asked at tick `asked`, even if a peer had told of a higher
  * epoch before that. True: the peer was wrong, the map has changed, and the entry will be gossiped.
  */
-bool owner_map_correct(struct owner_map *m, uint32_t pid, struct troupe_bytes owner, uint64_t epoch,
-                       uint32_t asked);
+bool owner_map_correct(struct owner_map *m, uint32_t partition_id, struct troupe_bytes owner,
+                       uint64_t epoch, uint32_t asked);
 /* Returns how many records of peers have contradicted the map in a way that only the store can
  * settle. */
 uint64_t owner_map_doubts(const struct owner_map *m);
-struct owner owner_map_get(const struct owner_map *m, uint32_t pid);
+struct owner owner_map_get(const struct owner_map *m, uint32_t partition_id);
 /* Returns a hash of all entries, for swim_set_owners_hash: equal maps have equal ones. Never 0.
  * O(1). */
 uint64_t owner_map_hash(const struct owner_map *m);

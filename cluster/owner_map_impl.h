@@ -48,15 +48,15 @@ static inline bool owner_map__is_known(const struct owner_map_entry *e)
 /* ---- owner_map.c ---- */
 
 /* Takes a record of a peer if it is greater than what is there, and not known to be wrong. */
-bool owner_map__hear_of(struct owner_map *m, uint32_t pid, struct troupe_bytes name,
+bool owner_map__hear_of(struct owner_map *m, uint32_t partition_id, struct troupe_bytes name,
                         uint64_t epoch);
 /* Puts the entry, which a peer has changed, into the list of changes for the driver. */
-void owner_map__note_change(struct owner_map *m, uint32_t pid);
+void owner_map__note_change(struct owner_map *m, uint32_t partition_id);
 
 /* ---- owner_map_news.c ---- */
 
 /* Gossips the entry from now on. */
-void owner_map__tell(struct owner_map *m, uint32_t pid);
+void owner_map__tell(struct owner_map *m, uint32_t partition_id);
 
 /* ---- owner_map_write.c ---- */
 
@@ -69,14 +69,14 @@ struct owner_map_writer {
     uint32_t sources_n;
     uint32_t expected; /* partition: there is no gap if the next run begins here */
     /* The run that is not finished: */
-    uint32_t pid, n, source;
+    uint32_t partition_id, n, source;
     uint64_t epoch;
 };
 
 void owner_map__write_bits(const struct owner_map *m, uint8_t *out, size_t *used);
 void owner_map__begin(struct owner_map_writer *w, struct owner_map *m, uint8_t *out, size_t size);
 /* Adds the partition's record. False: there is no room, if `kept` bytes are to remain. */
-bool owner_map__put(struct owner_map_writer *w, uint32_t pid, size_t kept);
+bool owner_map__put(struct owner_map_writer *w, uint32_t partition_id, size_t kept);
 /* Returns whether `kept` bytes fit behind what has been put so far. */
 bool owner_map__has_room(const struct owner_map_writer *w, size_t kept);
 /* Closes the field of records. False: there are none, and nothing of them is in the payload. */

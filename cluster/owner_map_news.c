@@ -4,23 +4,23 @@
  * partitions is that of their numbers, and so makes long runs. See owner_map.h. */
 #include "cluster/owner_map_impl.h"
 
-static void list_add(struct owner_map *m, uint32_t pid)
+static void list_add(struct owner_map *m, uint32_t partition_id)
 {
-    struct owner_map_entry *e = &m->entries[pid];
+    struct owner_map_entry *e = &m->entries[partition_id];
     struct owner_map_list *list = &m->news[e->told];
     e->news_prev = list->tail;
     e->news_next = OWNER_MAP_NONE;
     if (list->tail == OWNER_MAP_NONE)
-        list->head = pid;
+        list->head = partition_id;
     else
-        m->entries[list->tail].news_next = pid;
-    list->tail = pid;
+        m->entries[list->tail].news_next = partition_id;
+    list->tail = partition_id;
     list->n++;
 }
 
-static void list_remove(struct owner_map *m, uint32_t pid)
+static void list_remove(struct owner_map *m, uint32_t partition_id)
 {
-    struct owner_map_entry *e = &m->entries[pid];
+    struct owner_map_entry *e = &m->entries[partition_id];
     struct owner_map_list *list = &m->news[e->told];
     INVARIANT((e->flags & OWNER_MAP_HOT) != 0 && list->n > 0);
     if (e->news_prev == OWNER_MAP_NONE)
@@ -34,25 +34,25 @@ static void list_remove(struct owner_map *m, uint32_t pid)
     list->n--;
 }
 
-static void untell(struct owner_map *m, uint32_t pid)
+static void untell(struct owner_map *m, uint32_t partition_id)
 {
-    struct owner_map_entry *e = &m->entries[pid];
+    struct owner_map_entry *e = &m->entries[partition_id];
     if ((e->flags & OWNER_MAP_HOT) == 0)
         return;
-    list_remove(m, pid);
+    list_remove(m, partition_id);
     e->flags &= (uint8_t)~OWNER_MAP_HOT;
     m->news_n--;
 }
 
-void owner_map__tell(struct owner_map *m, uint32_t pid)
+void owner_map__tell(struct owner_map *m, uint32_t partition_id)
 {
-    struct owner_map_entry *e = &m->entries[pid];
-    untell(m, pid);
+    struct owner_map_entry *e = &m->entries[partition_id];
+    untell(m, partition_id);
     if (m->told_limit == 0)
         return;
     e->told = 0;
     e->flags |= OWNER_MAP_HOT;
-    list_add(m, pid);
+    list_add(m, partition_id);
     m->news_n++;
 }
 
@@ -78,16 +78,16 @@ bool owner_map_has_news(const struct owner_map *m)
 }
 
 /* Told once more: moves on, or is over. */
-static void told(struct owner_map *m, uint32_t pid)
+static void told(struct owner_map *m, uint32_t partition_id)
 {
-    struct owner_map_entry *e = &m->entries[pid];
+    struct owner_map_entry *e = &m->entries[partition_id];
     if (e->told + 1U >= m->told_limit) {
-        untell(m, pid);
+        untell(m, partition_id);
         return;
     }
-    list_remove(m, pid);
+    list_remove(m, partition_id);
     e->told++;
-    list_add(m, pid);
+    list_add(m, partition_id);
 }
 
 size_t owner_map_put_news(struct owner_map *m, uint8_t *out, size_t size)
@@ -100,11 +100,11 @@ size_t owner_map_put_news(struct owner_map *m, uint8_t *out, size_t size)
         uint32_t n = m->news[i].n - moved;
         moved = 0;
         for (; n > 0 && !full; n--) {
-            uint32_t pid = m->news[i].head;
-            full = !owner_map__put(&w, pid, 0);
+            uint32_t partition_id = m->news[i].head;
+            full = !owner_map__put(&w, partition_id, 0);
             if (!full) {
                 moved += i + 1 < m->told_limit;
-                told(m, pid);
+                told(m, partition_id);
             }
         }
     }

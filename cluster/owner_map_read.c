@@ -11,7 +11,7 @@ struct reading {
 };
 
 struct run {
-    uint32_t pid, n;
+    uint32_t partition_id, n;
     struct owner_map_source *source;
 };
 
@@ -36,10 +36,10 @@ static int read_source(struct reading *r, struct wire_reader *in, uint32_t *sour
 static int place_run(struct reading *r, uint64_t expected, uint64_t gap, uint64_t more,
                      struct run *run)
 {
-    uint64_t pid = expected + owner_map__unzigzag(gap);
-    if (pid >= r->m->partitions || more > r->m->partitions - pid - 1)
+    uint64_t partition_id = expected + owner_map__unzigzag(gap);
+    if (partition_id >= r->m->partitions || more > r->m->partitions - partition_id - 1)
         return fail(r, TROUPE_EMALFORMED, "owners: there is no such partition");
-    run->pid = (uint32_t)pid;
+    run->partition_id = (uint32_t)partition_id;
     run->n = (uint32_t)more + 1;
     if (run->n > r->records_left)
         return fail(r, TROUPE_ELIMIT, "owners: more records than partitions");
@@ -78,12 +78,13 @@ static void merge_run(struct owner_map *m, const struct run *run, bool is_news)
     const struct owner_map_source *source = run->source;
     if (m->believes != NULL && !m->believes(m->believes_data, source->name, source->epoch))
         return;
-    for (uint32_t pid = run->pid; pid < run->pid + run->n; pid++) {
-        if (!owner_map__hear_of(m, pid, source->name, source->epoch))
+    for (uint32_t partition_id = run->partition_id; partition_id < run->partition_id + run->n;
+         partition_id++) {
+        if (!owner_map__hear_of(m, partition_id, source->name, source->epoch))
             continue;
-        owner_map__note_change(m, pid);
+        owner_map__note_change(m, partition_id);
         if (is_news)
-            owner_map__tell(m, pid);
+            owner_map__tell(m, partition_id);
     }
 }
 
@@ -98,7 +99,7 @@ static int read_records(struct reading *r, struct troupe_bytes records, bool is_
         if (rc != 0)
             return rc;
         merge_run(r->m, &run, is_news);
-        expected = (uint64_t)run.pid + run.n;
+        expected = (uint64_t)run.partition_id + run.n;
     }
     return 0;
 }

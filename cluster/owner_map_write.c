@@ -69,15 +69,15 @@ struct run_head {
     struct troupe_bytes name; /* of a new source */
 };
 
-static struct run_head run_head(const struct owner_map_writer *w, uint32_t pid)
+static struct run_head run_head(const struct owner_map_writer *w, uint32_t partition_id)
 {
     const struct owner_map *m = w->m;
-    const struct owner_map_entry *e = &m->entries[pid];
+    const struct owner_map_entry *e = &m->entries[partition_id];
     uint32_t source = find_source(w, e);
     struct run_head h = {.is_new = source == w->sources_n};
     if (h.is_new && e->name != INTERN_NONE)
         h.name = intern_bytes(&m->names, e->name);
-    h.gap = owner_map__zigzag((uint64_t)pid - w->expected);
+    h.gap = owner_map__zigzag((uint64_t)partition_id - w->expected);
     h.epoch = owner_map__zigzag(e->epoch - (h.is_new ? 0 : m->sources[source].epoch));
     h.head = (uint64_t)source << OWNER_MAP_RUN_BITS | (h.gap != 0 ? OWNER_MAP_GAP : 0) |
              (h.epoch != 0 ? OWNER_MAP_EPOCH : 0);
@@ -98,7 +98,7 @@ static void finish_run(struct owner_map_writer *w)
     if (w->n == 0)
         return;
     struct owner_map *m = w->m;
-    struct run_head h = run_head(w, w->pid);
+    struct run_head h = run_head(w, w->partition_id);
     INVARIANT(w->used + run_bytes_max(&h) <= w->size);
     uint8_t *at = w->out + w->used;
     at = wire_put_varint(at, h.head | (w->n > 1 ? OWNER_MAP_MORE : 0));
@@ -111,35 +111,37 @@ static void finish_run(struct owner_map_writer *w)
         if (h.name.len != 0)
             memcpy(at, h.name.data, h.name.len);
         at += h.name.len;
-        add_source(w, &m->entries[w->pid]);
+        add_source(w, &m->entries[w->partition_id]);
     }
     if (h.epoch != 0)
         at = wire_put_varint(at, h.epoch);
-    m->sources[h.head >> OWNER_MAP_RUN_BITS].epoch = m->entries[w->pid].epoch;
+    m->sources[h.head >> OWNER_MAP_RUN_BITS].epoch = m->entries[w->partition_id].epoch;
     w->used = (size_t)(at - w->out);
-    w->expected = w->pid + w->n;
+    w->expected = w->partition_id + w->n;
     w->n = 0;
 }
 
-static bool continues_run(const struct owner_map_writer *w, uint32_t pid)
+static bool continues_run(const struct owner_map_writer *w, uint32_t partition_id)
 {
-    const struct owner_map_entry *first = &w->m->entries[w->pid], *e = &w->m->entries[pid];
-    return w->n > 0 && pid == w->pid + w->n && e->name == first->name && e->epoch == first->epoch;
+    const struct owner_map_entry *first = &w->m->entries[w->partition_id],
+                                 *e = &w->m->entries[partition_id];
+    return w->n > 0 && partition_id == w->partition_id + w->n && e->name == first->name &&
+           e->epoch == first->epoch;
 }
 
-bool owner_map__put(struct owner_map_writer *w, uint32_t pid, size_t kept)
+bool owner_map__put(struct owner_map_writer *w, uint32_t partition_id, size_t kept)
 {
-    INVARIANT(pid < w->m->partitions);
-    if (continues_run(w, pid)) {
+    INVARIANT(partition_id < w->m->partitions);
+    if (continues_run(w, partition_id)) {
         w->n++;
         return true;
     }
     finish_run(w);
-    struct run_head h = run_head(w, pid);
+    struct run_head h = run_head(w, partition_id);
     if (w->used + run_bytes_max(&h) + kept > w->size ||
         (h.is_new && w->sources_n == OWNER_MAP_SOURCES_MAX))
         return false;
-    w->pid = pid;
+    w->partition_id = partition_id;
     w->n = 1;
     return true;
 }
@@ -148,7 +150,7 @@ bool owner_map__has_room(const struct owner_map_writer *w, size_t kept)
 {
     size_t used = w->used;
     if (w->n > 0) {
-        struct run_head h = run_head(w, w->pid);
+        struct run_head h = run_head(w, w->partition_id);
         used += run_bytes_max(&h);
     }
     return used + kept <= w->size;

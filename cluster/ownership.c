@@ -13,8 +13,8 @@ int ownership_init(struct ownership *o, uint32_t partitions)
     o->entries = calloc(partitions, sizeof *o->entries);
     if (o->entries == NULL)
         return TROUPE_ENOMEM;
-    for (uint32_t pid = 0; pid < partitions; pid++)
-        o->entries[pid].node = OWNERSHIP_NOBODY;
+    for (uint32_t partition_id = 0; partition_id < partitions; partition_id++)
+        o->entries[partition_id].node = OWNERSHIP_NOBODY;
     return 0;
 }
 
@@ -24,10 +24,11 @@ void ownership_close(struct ownership *o)
     *o = (struct ownership){0};
 }
 
-static struct ownership_entry *enter(struct ownership *o, uint32_t pid, enum ownership_state to)
+static struct ownership_entry *enter(struct ownership *o, uint32_t partition_id,
+                                     enum ownership_state to)
 {
-    INVARIANT(pid < o->partitions);
-    struct ownership_entry *e = &o->entries[pid];
+    INVARIANT(partition_id < o->partitions);
+    struct ownership_entry *e = &o->entries[partition_id];
     INVARIANT(o->in[e->state] > 0);
     o->changes_n++;
     o->in[e->state]--;
@@ -38,78 +39,79 @@ static struct ownership_entry *enter(struct ownership *o, uint32_t pid, enum own
     return e;
 }
 
-static enum ownership_state state_of(const struct ownership *o, uint32_t pid)
+static enum ownership_state state_of(const struct ownership *o, uint32_t partition_id)
 {
-    return (enum ownership_state)o->entries[pid].state;
+    return (enum ownership_state)o->entries[partition_id].state;
 }
 
-void ownership_want(struct ownership *o, uint32_t pid)
+void ownership_want(struct ownership *o, uint32_t partition_id)
 {
-    if (state_of(o, pid) == OWNERSHIP_FOREIGN)
-        enter(o, pid, OWNERSHIP_WANTED);
+    if (state_of(o, partition_id) == OWNERSHIP_FOREIGN)
+        enter(o, partition_id, OWNERSHIP_WANTED);
 }
 
-void ownership_unwant(struct ownership *o, uint32_t pid)
+void ownership_unwant(struct ownership *o, uint32_t partition_id)
 {
-    if (state_of(o, pid) == OWNERSHIP_WANTED)
-        enter(o, pid, OWNERSHIP_FOREIGN);
+    if (state_of(o, partition_id) == OWNERSHIP_WANTED)
+        enter(o, partition_id, OWNERSHIP_FOREIGN);
 }
 
-static size_t ask_from(struct ownership *o, uint32_t pid, uint32_t *pids, size_t max)
+static size_t ask_from(struct ownership *o, uint32_t partition_id, uint32_t *partition_ids,
+                       size_t max)
 {
     size_t n = 0;
-    for (; pid < o->partitions && n < max && o->in[OWNERSHIP_WANTED] > 0; pid++) {
-        if (state_of(o, pid) != OWNERSHIP_WANTED)
+    for (; partition_id < o->partitions && n < max && o->in[OWNERSHIP_WANTED] > 0; partition_id++) {
+        if (state_of(o, partition_id) != OWNERSHIP_WANTED)
             continue;
-        enter(o, pid, OWNERSHIP_CLAIMING);
-        pids[n++] = pid;
+        enter(o, partition_id, OWNERSHIP_CLAIMING);
+        partition_ids[n++] = partition_id;
     }
-    o->ask_from = n == max && o->in[OWNERSHIP_WANTED] > 0 ? pid : 0;
+    o->ask_from = n == max && o->in[OWNERSHIP_WANTED] > 0 ? partition_id : 0;
     return n;
 }
 
-size_t ownership_ask(struct ownership *o, uint32_t *pids, size_t max)
+size_t ownership_ask(struct ownership *o, uint32_t *partition_ids, size_t max)
 {
-    size_t n = ask_from(o, o->ask_from, pids, max);
-    return n > 0 ? n : ask_from(o, 0, pids, max);
+    size_t n = ask_from(o, o->ask_from, partition_ids, max);
+    return n > 0 ? n : ask_from(o, 0, partition_ids, max);
 }
 
-void ownership_ask_from(struct ownership *o, uint32_t pid)
+void ownership_ask_from(struct ownership *o, uint32_t partition_id)
 {
-    INVARIANT(pid <= o->partitions);
-    o->ask_from = pid;
+    INVARIANT(partition_id <= o->partitions);
+    o->ask_from = partition_id;
 }
 
-static void own(struct ownership *o, uint32_t pid, uint64_t epoch)
+static void own(struct ownership *o, uint32_t partition_id, uint64_t epoch)
 {
-    struct ownership_entry *e = enter(o, pid, OWNERSHIP_OWNED);
+    struct ownership_entry *e = enter(o, partition_id, OWNERSHIP_OWNED);
     e->epoch = e->sure = e->kept = epoch;
     e->node = OWNERSHIP_NOBODY;
 }
 
-void ownership_win(struct ownership *o, uint32_t pid, uint64_t epoch)
+void ownership_win(struct ownership *o, uint32_t partition_id, uint64_t epoch)
 {
-    INVARIANT(state_of(o, pid) == OWNERSHIP_CLAIMING);
-    own(o, pid, epoch);
+    INVARIANT(state_of(o, partition_id) == OWNERSHIP_CLAIMING);
+    own(o, partition_id, epoch);
 }
 
-void ownership_miss(struct ownership *o, uint32_t pid)
+void ownership_miss(struct ownership *o, uint32_t partition_id)
 {
-    INVARIANT(state_of(o, pid) == OWNERSHIP_CLAIMING);
-    enter(o, pid, OWNERSHIP_FOREIGN);
+    INVARIANT(state_of(o, partition_id) == OWNERSHIP_CLAIMING);
+    enter(o, partition_id, OWNERSHIP_FOREIGN);
 }
 
-void ownership_retry(struct ownership *o, uint32_t pid)
+void ownership_retry(struct ownership *o, uint32_t partition_id)
 {
-    INVARIANT(state_of(o, pid) == OWNERSHIP_CLAIMING);
-    enter(o, pid, OWNERSHIP_WANTED);
+    INVARIANT(state_of(o, partition_id) == OWNERSHIP_CLAIMING);
+    enter(o, partition_id, OWNERSHIP_WANTED);
 }
 
-bool ownership_learn(struct ownership *o, uint32_t pid, uint64_t epoch, uint32_t node)
+bool ownership_learn(struct ownership *o, uint32_t partition_id, uint64_t epoch, uint32_t node)
 {
-    struct ownership_entry *e = &o->entries[pid];
+    struct ownership_entry *e = &o->entries[partition_id];
     bool news = epoch > e->epoch || (epoch == e->epoch && e->node != node);
-    if (ownership_is_held(o, pid) || !news)
+    if (ownership_is_held(o, partition_id) || !news)
         return false;
     o->changes_n++;
     e->epoch = epoch;
@@ -117,71 +119,71 @@ bool ownership_learn(struct ownership *o, uint32_t pid, uint64_t epoch, uint32_t
     return true;
 }
 
-void ownership_sure(struct ownership *o, uint32_t pid, uint64_t epoch)
+void ownership_sure(struct ownership *o, uint32_t partition_id, uint64_t epoch)
 {
-    struct ownership_entry *e = &o->entries[pid];
+    struct ownership_entry *e = &o->entries[partition_id];
     e->sure = epoch > e->sure ? epoch : e->sure;
 }
 
-void ownership_go_back(struct ownership *o, uint32_t pid, uint64_t epoch, uint32_t node)
+void ownership_go_back(struct ownership *o, uint32_t partition_id, uint64_t epoch, uint32_t node)
 {
-    struct ownership_entry *e = &o->entries[pid];
-    INVARIANT(!ownership_is_held(o, pid) && epoch < e->epoch);
+    struct ownership_entry *e = &o->entries[partition_id];
+    INVARIANT(!ownership_is_held(o, partition_id) && epoch < e->epoch);
     o->changes_n++;
     e->epoch = epoch;
     e->sure = epoch < e->sure ? epoch : e->sure;
     e->node = node;
 }
 
-void ownership_lose(struct ownership *o, uint32_t pid)
+void ownership_lose(struct ownership *o, uint32_t partition_id)
 {
-    INVARIANT(ownership_is_held(o, pid));
-    enter(o, pid, OWNERSHIP_FOREIGN);
+    INVARIANT(ownership_is_held(o, partition_id));
+    enter(o, partition_id, OWNERSHIP_FOREIGN);
 }
 
-void ownership_forget(struct ownership *o, uint32_t pid)
+void ownership_forget(struct ownership *o, uint32_t partition_id)
 {
-    INVARIANT(!ownership_is_held(o, pid));
-    o->entries[pid].kept = 0;
+    INVARIANT(!ownership_is_held(o, partition_id));
+    o->entries[partition_id].kept = 0;
 }
 
-void ownership_freeze(struct ownership *o, uint32_t pid)
+void ownership_freeze(struct ownership *o, uint32_t partition_id)
 {
-    INVARIANT(state_of(o, pid) == OWNERSHIP_OWNED);
-    enter(o, pid, OWNERSHIP_FROZEN);
+    INVARIANT(state_of(o, partition_id) == OWNERSHIP_OWNED);
+    enter(o, partition_id, OWNERSHIP_FROZEN);
 }
 
-void ownership_thaw(struct ownership *o, uint32_t pid)
+void ownership_thaw(struct ownership *o, uint32_t partition_id)
 {
-    INVARIANT(state_of(o, pid) == OWNERSHIP_FROZEN);
-    enter(o, pid, OWNERSHIP_OWNED);
+    INVARIANT(state_of(o, partition_id) == OWNERSHIP_FROZEN);
+    enter(o, partition_id, OWNERSHIP_OWNED);
 }
 
-void ownership_give(struct ownership *o, uint32_t pid, uint64_t epoch, uint32_t node)
+void ownership_give(struct ownership *o, uint32_t partition_id, uint64_t epoch, uint32_t node)
 {
-    INVARIANT(state_of(o, pid) == OWNERSHIP_FROZEN);
-    struct ownership_entry *e = enter(o, pid, OWNERSHIP_FOREIGN);
+    INVARIANT(state_of(o, partition_id) == OWNERSHIP_FROZEN);
+    struct ownership_entry *e = enter(o, partition_id, OWNERSHIP_FOREIGN);
     INVARIANT(epoch > e->epoch);
     e->epoch = e->sure = epoch;
     e->kept = 0;
     e->node = node;
 }
 
-void ownership_take(struct ownership *o, uint32_t pid, uint64_t epoch)
+void ownership_take(struct ownership *o, uint32_t partition_id, uint64_t epoch)
 {
-    INVARIANT(state_of(o, pid) <= OWNERSHIP_WANTED);
-    own(o, pid, epoch);
+    INVARIANT(state_of(o, partition_id) <= OWNERSHIP_WANTED);
+    own(o, partition_id, epoch);
 }
 
-void ownership_note_loss(struct ownership *o, uint32_t pid)
+void ownership_note_loss(struct ownership *o, uint32_t partition_id)
 {
-    o->entries[pid].lost = ++o->losses_n;
+    o->entries[partition_id].lost = ++o->losses_n;
 }
 
 bool ownership_mentions(const struct ownership *o, uint32_t node)
 {
-    for (uint32_t pid = 0; pid < o->partitions; pid++) {
-        if (o->entries[pid].node == node)
+    for (uint32_t partition_id = 0; partition_id < o->partitions; partition_id++) {
+        if (o->entries[partition_id].node == node)
             return true;
     }
     return false;

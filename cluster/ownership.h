@@ -72,15 +72,15 @@ int ownership_init(struct ownership *o, uint32_t partitions);
 void ownership_close(struct ownership *o);
 
 /* Returns whether this node may serve the partition. */
-static inline bool ownership_is_owned(const struct ownership *o, uint32_t pid)
+static inline bool ownership_is_owned(const struct ownership *o, uint32_t partition_id)
 {
-    return o->entries[pid].state == OWNERSHIP_OWNED;
+    return o->entries[partition_id].state == OWNERSHIP_OWNED;
 }
 
 /* Returns whether the store names this node as the owner. */
-static inline bool ownership_is_held(const struct ownership *o, uint32_t pid)
+static inline bool ownership_is_held(const struct ownership *o, uint32_t partition_id)
 {
-    return o->entries[pid].state >= OWNERSHIP_OWNED;
+    return o->entries[partition_id].state >= OWNERSHIP_OWNED;
 }
 
 static inline uint32_t ownership_held(const struct ownership *o)
@@ -89,43 +89,43 @@ static inline uint32_t ownership_held(const struct ownership *o)
 }
 
 /* Moves the partition from FOREIGN to WANTED, or back. Does nothing in other states. */
-void ownership_want(struct ownership *o, uint32_t pid);
-void ownership_unwant(struct ownership *o, uint32_t pid);
+void ownership_want(struct ownership *o, uint32_t partition_id);
+void ownership_unwant(struct ownership *o, uint32_t partition_id);
 /* Moves up to max partitions from WANTED to CLAIMING and writes their numbers, ascending. Returns
  * how many. If some are left, the next call continues with them, so that partitions that are wanted
  * again and again cannot starve the others. */
-size_t ownership_ask(struct ownership *o, uint32_t *pids, size_t max);
+size_t ownership_ask(struct ownership *o, uint32_t *partition_ids, size_t max);
 /* Makes the next ownership_ask begin at this partition. */
-void ownership_ask_from(struct ownership *o, uint32_t pid);
+void ownership_ask_from(struct ownership *o, uint32_t partition_id);
 /* Takes the partition, which a claim of this node has won, with this epoch. */
-void ownership_win(struct ownership *o, uint32_t pid, uint64_t epoch);
+void ownership_win(struct ownership *o, uint32_t partition_id, uint64_t epoch);
 /* Gives the claim up: another node owns the partition. */
-void ownership_miss(struct ownership *o, uint32_t pid);
+void ownership_miss(struct ownership *o, uint32_t partition_id);
 /* Moves the partition back to WANTED: the claim has failed, or its outcome is unknown. */
-void ownership_retry(struct ownership *o, uint32_t pid);
+void ownership_retry(struct ownership *o, uint32_t partition_id);
 /* Notes that the store has said, in whatever answer, that the partition has this epoch. */
-void ownership_sure(struct ownership *o, uint32_t pid, uint64_t epoch);
+void ownership_sure(struct ownership *o, uint32_t partition_id, uint64_t epoch);
 /* Notes who owns the partition since which epoch, by the word of another node. Returns true if that
  * is new, and the partition is not this node's own. */
-bool ownership_learn(struct ownership *o, uint32_t pid, uint64_t epoch, uint32_t node);
+bool ownership_learn(struct ownership *o, uint32_t partition_id, uint64_t epoch, uint32_t node);
 /* Makes `node` the owner, at a lower epoch: the store has failed over to an older copy of the data,
  * which says so. The partition is not this node's own. */
-void ownership_go_back(struct ownership *o, uint32_t pid, uint64_t epoch, uint32_t node);
+void ownership_go_back(struct ownership *o, uint32_t partition_id, uint64_t epoch, uint32_t node);
 /* Gives up a partition that this node has lost, by the store's word. The entities in memory are
  * kept, see `kept`. */
-void ownership_lose(struct ownership *o, uint32_t pid);
+void ownership_lose(struct ownership *o, uint32_t partition_id);
 /* Notes that the partition's entities in memory have been dropped. */
-void ownership_forget(struct ownership *o, uint32_t pid);
+void ownership_forget(struct ownership *o, uint32_t partition_id);
 /* Moves the partition from OWNED to FROZEN, or back. */
-void ownership_freeze(struct ownership *o, uint32_t pid);
-void ownership_thaw(struct ownership *o, uint32_t pid);
+void ownership_freeze(struct ownership *o, uint32_t partition_id);
+void ownership_thaw(struct ownership *o, uint32_t partition_id);
 /* Moves a FROZEN partition to the node that this node's own transfer has made the owner. */
-void ownership_give(struct ownership *o, uint32_t pid, uint64_t epoch, uint32_t node);
+void ownership_give(struct ownership *o, uint32_t partition_id, uint64_t epoch, uint32_t node);
 /* Takes a partition, FOREIGN or WANTED, that another node has given to this one. */
-void ownership_take(struct ownership *o, uint32_t pid, uint64_t epoch);
+void ownership_take(struct ownership *o, uint32_t partition_id, uint64_t epoch);
 /* Counts a loss of what this node had of the partition in memory. Replies that have not left yet
  * may tell of changes that are gone. */
-void ownership_note_loss(struct ownership *o, uint32_t pid);
+void ownership_note_loss(struct ownership *o, uint32_t partition_id);
 /* Returns whether any partition is known to belong to `node`. O(partitions). */
 bool ownership_mentions(const struct ownership *o, uint32_t node);
 

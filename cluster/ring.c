@@ -34,8 +34,8 @@ static bool table_init(struct ring_table *t, uint32_t partitions, uint32_t membe
     };
     if (t->nodes == NULL || t->owners == NULL || t->shares == NULL)
         return false;
-    for (uint32_t pid = 0; pid < partitions; pid++)
-        t->owners[pid] = RING_NONE;
+    for (uint32_t partition_id = 0; partition_id < partitions; partition_id++)
+        t->owners[partition_id] = RING_NONE;
     return true;
 }
 

@@ -126,9 +126,9 @@ static inline uint32_t ring_members(const struct ring *ring)
 
 /* Returns the member that should own the partition: an index below ring_members, or RING_NONE when
  * there are no members. Indexes are valid until ring_build_step returns true again. */
-static inline uint32_t ring_owner(const struct ring *ring, uint32_t pid)
+static inline uint32_t ring_owner(const struct ring *ring, uint32_t partition_id)
 {
-    return ring_table(ring)->owners[pid];
+    return ring_table(ring)->owners[partition_id];
 }
 
 /* Returns how many partitions the member should own. */

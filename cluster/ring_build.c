@@ -30,8 +30,8 @@ static void first_turn(struct ring *ring, const struct ring_table *t)
 
 static void clear(struct ring *ring, struct ring_table *t)
 {
-    for (uint32_t pid = 0; pid < ring->partitions; pid++)
-        t->owners[pid] = RING_NONE;
+    for (uint32_t partition_id = 0; partition_id < ring->partitions; partition_id++)
+        t->owners[partition_id] = RING_NONE;
     for (uint32_t i = 0; i < t->members_n; i++)
         t->shares[i] = 0;
     first_turn(ring, t);
@@ -41,15 +41,17 @@ static void clear(struct ring *ring, struct ring_table *t)
 
 static uint32_t asked_for(const struct ring *ring, const struct ring_node *node)
 {
-    return ring_turn_pid(ring_turn_key(node->hash, ring->build.sub), ring->build.turn, ring->bits);
+    return ring_turn_partition_id(ring_turn_key(node->hash, ring->build.sub), ring->build.turn,
+                                  ring->bits);
 }
 
-/* Whether m, which asks for pid in this sub-turn, goes before the one that has it. */
+/* Whether m, which asks for the partition in this sub-turn, goes before the one that has it. */
 static bool goes_before(const struct ring *ring, const struct ring_table *t, uint32_t m,
-                        uint32_t has, uint32_t pid)
+                        uint32_t has, uint32_t partition_id)
 {
-    return ring->build.taken[pid] == ring->build.sub_turn &&
-           ring_turn_tie(t->nodes[m].hash, pid) > ring_turn_tie(t->nodes[has].hash, pid);
+    return ring->build.taken[partition_id] == ring->build.sub_turn &&
+           ring_turn_tie(t->nodes[m].hash, partition_id) >
+               ring_turn_tie(t->nodes[has].hash, partition_id);
 }
 
 /* False: it is at its cap. */
@@ -61,17 +63,17 @@ static bool may_own(const struct ring *ring, const struct ring_table *t, uint32_
 static void claim_owner(struct ring *ring, struct ring_table *t, uint32_t m)
 {
     struct ring_build *b = &ring->build;
-    uint32_t pid = asked_for(ring, &t->nodes[m]);
-    uint32_t has = t->owners[pid];
+    uint32_t partition_id = asked_for(ring, &t->nodes[m]);
+    uint32_t has = t->owners[partition_id];
     if (has == RING_NONE)
         b->left--;
-    else if (goes_before(ring, t, m, has, pid))
+    else if (goes_before(ring, t, m, has, partition_id))
         t->shares[has]--;
     else
         return;
-    t->owners[pid] = (uint16_t)m;
+    t->owners[partition_id] = (uint16_t)m;
     t->shares[m]++;
-    b->taken[pid] = b->sub_turn;
+    b->taken[partition_id] = b->sub_turn;
 }
 
 /* ---- turns ---- */

@@ -37,7 +37,7 @@ static inline uint64_t ring_turn_key(uint64_t member_hash, uint32_t sub)
 /* Returns the partition that is asked for at this turn, out of 2^bits (bits at most 16). Each step
  * can be undone: an odd factor has an inverse modulo 2^bits, and so has a shift that is xor'ed in.
  */
-static inline uint32_t ring_turn_pid(uint64_t key, uint32_t turn, unsigned bits)
+static inline uint32_t ring_turn_partition_id(uint64_t key, uint32_t turn, unsigned bits)
 {
     uint32_t mask = (UINT32_C(1) << bits) - 1;
     uint32_t x = turn;
@@ -51,9 +51,9 @@ static inline uint32_t ring_turn_pid(uint64_t key, uint32_t turn, unsigned bits)
 
 /* Decides between two members that ask for one partition at the same turn: the greater value gets
  * it. */
-static inline uint64_t ring_turn_tie(uint64_t member_hash, uint32_t pid)
+static inline uint64_t ring_turn_tie(uint64_t member_hash, uint32_t partition_id)
 {
-    return ring_turn_mix(member_hash ^ ((uint64_t)pid << 32 | UINT32_C(0x5bd1e995)));
+    return ring_turn_mix(member_hash ^ ((uint64_t)partition_id << 32 | UINT32_C(0x5bd1e995)));
 }
 
 #endif

@@ -45,7 +45,7 @@ struct copy_column {
 
 struct copy_table {
     const char *name;
-    bool has_pid;
+    bool has_partition_id;
     size_t columns_n;
     struct copy_column columns[COPY_COLUMNS_MAX]; /* all but cluster_id, and what is generated */
 };
@@ -99,7 +99,7 @@ struct copy_ops {
     int (*begin_write)(struct copy_side *side, const struct copy_table *table, int64_t cluster);
     int (*write)(struct copy_side *side, const struct copy_value *values);
     int (*end_write)(struct copy_side *side);
-    /* Removes the cluster's rows; with has_pid those of partitions from first to last. */
+    /* Removes the cluster's rows; with has_partition_id those of partitions from first to last. */
     int (*forget)(struct copy_side *side, const struct copy_table *table, int64_t cluster,
                   uint32_t first, uint32_t last);
     /* With partitions 0: removes the cluster's own row. Else sets its number of partitions. */

@@ -146,19 +146,21 @@ static int check_claim(struct store_request *r)
     int rc = check_run(r, claim->name, claim->generation);
     if (rc != 0)
         return rc;
-    if (claim->pids_n > STORE_PIDS_MAX)
-        return store__fail(r, TROUPE_EINVAL, "a claim is limited to %d partitions", STORE_PIDS_MAX);
-    for (size_t i = 1; i < claim->pids_n; i++) {
-        if (claim->pids[i] <= claim->pids[i - 1])
+    if (claim->partition_ids_n > STORE_PARTITION_IDS_MAX)
+        return store__fail(r, TROUPE_EINVAL, "a claim is limited to %d partitions",
+                           STORE_PARTITION_IDS_MAX);
+    for (size_t i = 1; i < claim->partition_ids_n; i++) {
+        if (claim->partition_ids[i] <= claim->partition_ids[i - 1])
             return store__fail(r, TROUPE_EINVAL, "the partitions of a claim must ascend");
     }
     return 0;
 }
 
-int store__check_pids(struct store_request *r, const store_pid *pids, size_t n)
+int store__check_partition_ids(struct store_request *r, const store_partition_id *partition_ids,
+                               size_t n)
 {
     for (size_t i = 1; i < n; i++) {
-        if (pids[i] <= pids[i - 1])
+        if (partition_ids[i] <= partition_ids[i - 1])
             return store__fail(r, TROUPE_EINVAL, "the partitions must ascend");
     }
     return 0;
@@ -167,17 +169,17 @@ int store__check_pids(struct store_request *r, const store_pid *pids, size_t n)
 static int check_recent(struct store_request *r)
 {
     const struct store_recent *recent = &r->u.recent;
-    if (recent->pids_n > STORE_RECENT_MAX || recent->rows_max == 0 ||
+    if (recent->partition_ids_n > STORE_RECENT_MAX || recent->rows_max == 0 ||
         recent->rows_max > STORE_RECENT_MAX)
         return store__fail(r, TROUPE_EINVAL,
                            "expected at most %d partitions and 1 to %d rows per request",
                            STORE_RECENT_MAX, STORE_RECENT_MAX);
     if (recent->within_ms >> 42 != 0)
         return store__fail(r, TROUPE_EINVAL, "a lookback time must be below 2^42 ms");
-    int rc = store__check_pids(r, recent->pids, recent->pids_n);
+    int rc = store__check_partition_ids(r, recent->partition_ids, recent->partition_ids_n);
     if (rc != 0 || recent->after.kind.len == 0)
         return rc;
-    if (recent->pids_n == 0 || recent->after.pid != recent->pids[0])
+    if (recent->partition_ids_n == 0 || recent->after.partition_id != recent->partition_ids[0])
         return store__fail(r, TROUPE_EINVAL, "the cursor row must be in the first partition");
     return check_key(r, &recent->after);
 }
@@ -198,17 +200,17 @@ static int check_load(struct store_request *r)
 static int check_wakes(struct store_request *r)
 {
     const struct store_wakes *wakes = &r->u.wakes;
-    if (wakes->pids_n > STORE_WAKES_MAX || wakes->rows_max == 0 ||
+    if (wakes->partition_ids_n > STORE_WAKES_MAX || wakes->rows_max == 0 ||
         wakes->rows_max > STORE_WAKES_MAX)
         return store__fail(r, TROUPE_EINVAL,
                            "expected at most %d partitions and 1 to %d rows per request",
                            STORE_WAKES_MAX, STORE_WAKES_MAX);
     if (wakes->until_ms >= STORE_WAKE_NEVER || wakes->after.wake.due_ms > STORE_WAKE_NEVER)
         return store__fail(r, TROUPE_EINVAL, "a wake time must be below 2^63 ms");
-    int rc = store__check_pids(r, wakes->pids, wakes->pids_n);
+    int rc = store__check_partition_ids(r, wakes->partition_ids, wakes->partition_ids_n);
     if (rc != 0 || wakes->after.key.kind.len == 0)
         return rc;
-    if (wakes->pids_n == 0 || wakes->after.key.pid != wakes->pids[0])
+    if (wakes->partition_ids_n == 0 || wakes->after.key.partition_id != wakes->partition_ids[0])
         return store__fail(r, TROUPE_EINVAL, "the cursor row must be in the first partition");
     return check_key(r, &wakes->after.key);
 }
@@ -329,7 +331,8 @@ static int check_rows(struct store_request *r, struct store_row *rows, size_t ro
                                "the rows of a save must be sorted by partition, kind and id");
         if (order == 0)
             return store__fail(r, TROUPE_EINVAL, "two rows of one save are for the same entity");
-        if (a->key.pid == b->key.pid && a->epoch != b->epoch && r->op != STORE_TRANSACT)
+        if (a->key.partition_id == b->key.partition_id && a->epoch != b->epoch &&
+            r->op != STORE_TRANSACT)
             return store__fail(r, TROUPE_EINVAL, "two rows of one partition have different epochs");
     }
     return 0;
@@ -405,11 +408,11 @@ static int check_transfer(struct store_request *r)
         return store__fail(r, TROUPE_EINVAL, "a transfer must go to another run");
     if (t->cause != STORE_CAUSE_JOIN && t->cause != STORE_CAUSE_DRAIN)
         return store__fail(r, TROUPE_EINVAL, "the cause of a transfer must be join or drain");
-    if (t->moves_n > STORE_PIDS_MAX)
+    if (t->moves_n > STORE_PARTITION_IDS_MAX)
         return store__fail(r, TROUPE_EINVAL, "a transfer is limited to %d partitions",
-                           STORE_PIDS_MAX);
+                           STORE_PARTITION_IDS_MAX);
     for (size_t i = 0; i < t->moves_n; i++) {
-        if (i > 0 && t->moves[i].pid <= t->moves[i - 1].pid)
+        if (i > 0 && t->moves[i].partition_id <= t->moves[i - 1].partition_id)
             return store__fail(r, TROUPE_EINVAL, "the partitions of a transfer must ascend");
         if (t->moves[i].epoch > INT64_MAX)
             return store__fail(r, TROUPE_EINVAL, "epochs and versions must be below 2^63");
@@ -425,11 +428,11 @@ static int check_hold(struct store_request *r)
         return rc;
     if (h->what < STORE_HOLD_BEGIN || h->what > STORE_HOLD_END)
         return store__fail(r, TROUPE_EINVAL, "the action of a hold must be begin, renew or end");
-    if (h->partitions_n > STORE_PIDS_MAX)
+    if (h->partitions_n > STORE_PARTITION_IDS_MAX)
         return store__fail(r, TROUPE_EINVAL, "expected at most %d partitions per request",
-                           STORE_PIDS_MAX);
+                           STORE_PARTITION_IDS_MAX);
     for (size_t i = 0; i < h->partitions_n; i++) {
-        if (i > 0 && h->partitions[i].pid <= h->partitions[i - 1].pid)
+        if (i > 0 && h->partitions[i].partition_id <= h->partitions[i - 1].partition_id)
             return store__fail(r, TROUPE_EINVAL, "the partitions must ascend");
         if (h->partitions[i].epoch > INT64_MAX)
             return store__fail(r, TROUPE_EINVAL, "epochs and versions must be below 2^63");
@@ -565,16 +568,17 @@ bool store__is_listed(const struct store_list *list, const struct store_listed *
     return row->deleted && row->plans_bytes == 0 && row->age_ms >= list->older_ms;
 }
 
-bool store__miss(struct store_request *r, store_pid pid, uint64_t epoch, struct troupe_bytes owner)
+bool store__miss(struct store_request *r, store_partition_id partition_id, uint64_t epoch,
+                 struct troupe_bytes owner)
 {
     struct store_claim *claim = &r->u.claim;
     if (claim->missed_n == 0)
-        claim->missed = arena_calloc(r->arena, claim->pids_n, sizeof *claim->missed);
+        claim->missed = arena_calloc(r->arena, claim->partition_ids_n, sizeof *claim->missed);
     const char *name = (const char *)arena_copy(r->arena, owner).data;
     if (claim->missed == NULL || name == NULL)
         return false;
     claim->missed[claim->missed_n++] =
-        (struct store_missed){.pid = pid, .epoch = epoch, .owner = name};
+        (struct store_missed){.partition_id = partition_id, .epoch = epoch, .owner = name};
     return true;
 }
 
@@ -582,7 +586,7 @@ bool store__await(struct store_request *r, struct store_awaited awaited, struct 
 {
     struct store_claim *claim = &r->u.claim;
     if (claim->awaited_n == 0)
-        claim->awaited = arena_calloc(r->arena, claim->pids_n, sizeof *claim->awaited);
+        claim->awaited = arena_calloc(r->arena, claim->partition_ids_n, sizeof *claim->awaited);
     awaited.owner = (const char *)arena_copy(r->arena, owner).data;
     if (claim->awaited == NULL || awaited.owner == NULL)
         return false;

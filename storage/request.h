@@ -21,9 +21,9 @@ int store__fail_memory(struct store_request *request);
 int store__fail_no_cluster(struct store_request *request, const char *cluster);
 
 /* 0, or store__fail: TROUPE_EINVAL for what no correct caller sends, TROUPE_EREJECTED for data that
- * are too large. After it: names fit, pids and the rows of a save ascend,
- * kinds and ids are valid, numbers fit into 63 bits, no entity is there twice, all rows of a pid
- * bear the same epoch, optional strings are "" instead of NULL. */
+ * are too large. After it: names fit, partition ids and the rows of a save ascend,
+ * kinds and ids are valid, numbers fit into 63 bits, no entity is there twice, all rows of a
+ * partition bear the same epoch, optional strings are "" instead of NULL. */
 int store__check_request(struct store_request *request);
 /* The part of it for the requests of store_tables.h. */
 int store__check_tables(struct store_request *request);
@@ -37,7 +37,8 @@ int store__check_groups(struct store_request *r);
  */
 int store__check_indexes(struct store_request *r);
 int store__check_index_set(struct store_request *r, const struct store_row *row);
-int store__check_pids(struct store_request *r, const store_pid *pids, size_t n);
+int store__check_partition_ids(struct store_request *r, const store_partition_id *partition_ids,
+                               size_t n);
 
 /* Resets the outputs of a TRANSACT: all groups are WRITTEN. */
 void store__reset_groups(struct store_request *r);
@@ -70,8 +71,8 @@ void store__page_ends(const struct store_page *page, struct store_page_row ends[
  * at 0. Both return false if the result is complete, or if the request has failed. */
 bool store__add_page_row(struct store_request *r, struct store_page *page,
                          const struct store_page_row *row, size_t *bytes);
-bool store__add_scanned(struct store_request *r, store_pid pid, struct troupe_bytes id,
-                        bool deleted, size_t *examined_n);
+bool store__add_scanned(struct store_request *r, store_partition_id partition_id,
+                        struct troupe_bytes id, bool deleted, size_t *examined_n);
 /* Returns the key of the placeholders that a scan lists. */
 struct troupe_bytes store__scanned_key(const struct store_index_scan *scan);
 /* Begins an INDEX_CHANGES in a store whose cursor is a counter, encoded by entry_seq_key. Returns
@@ -85,7 +86,8 @@ bool store__is_listed(const struct store_list *list, const struct store_listed *
  * before the first. False: the arena is full. */
 bool store__await(struct store_request *r, struct store_awaited awaited, struct troupe_bytes owner);
 /* Adds a partition to a claim's `missed`. Returns false if out of memory. */
-bool store__miss(struct store_request *r, store_pid pid, uint64_t epoch, struct troupe_bytes owner);
+bool store__miss(struct store_request *r, store_partition_id partition_id, uint64_t epoch,
+                 struct troupe_bytes owner);
 
 /* Gives key i of a load its mark. Returns 0, or the request's error. */
 int store__found_mark(struct store_request *r, size_t i, struct store_mark mark);

@@ -124,7 +124,8 @@ static int check_scan(struct store_request *r)
     scan->more = false;
     if (scan->what > STORE_SCAN_FAILED)
         return store__fail(r, TROUPE_EINVAL, "a scan must be for a kind or for placeholders");
-    if (scan->rows_max == 0 || scan->rows_max > STORE_LIST_MAX || scan->pids_n > STORE_RECENT_MAX)
+    if (scan->rows_max == 0 || scan->rows_max > STORE_LIST_MAX ||
+        scan->partition_ids_n > STORE_RECENT_MAX)
         return store__fail(r, TROUPE_EINVAL,
                            "expected at most %d partitions and 1 to %d rows per request",
                            STORE_RECENT_MAX, STORE_LIST_MAX);
@@ -134,23 +135,25 @@ static int check_scan(struct store_request *r)
         return r->error;
     if (scan->what != STORE_SCAN_KIND)
         return check_number(r, scan->number);
-    if (scan->after.id.len > 0 && (scan->pids_n == 0 || scan->after.pid != scan->pids[0]))
+    if (scan->after.id.len > 0 &&
+        (scan->partition_ids_n == 0 || scan->after.partition_id != scan->partition_ids[0]))
         return store__fail(r, TROUPE_EINVAL, "the cursor row must be in the first partition");
-    return store__check_pids(r, scan->pids, scan->pids_n);
+    return store__check_partition_ids(r, scan->partition_ids, scan->partition_ids_n);
 }
 
 static int check_built(struct store_request *r)
 {
     const struct store_index_built *built = &r->u.index_built;
-    if (built->pids_n == 0 || built->pids_n > STORE_PIDS_MAX)
-        return store__fail(r, TROUPE_EINVAL, "expected 1 to %d partitions", STORE_PIDS_MAX);
-    for (size_t i = 0; i < built->pids_n; i++) {
+    if (built->partition_ids_n == 0 || built->partition_ids_n > STORE_PARTITION_IDS_MAX)
+        return store__fail(r, TROUPE_EINVAL, "expected 1 to %d partitions",
+                           STORE_PARTITION_IDS_MAX);
+    for (size_t i = 0; i < built->partition_ids_n; i++) {
         if (built->epochs[i] > INT64_MAX)
             return store__fail(r, TROUPE_EINVAL, "epochs and versions must be below 2^63");
     }
     if (check_number(r, built->number) != 0 || check_build(r, built->build) != 0)
         return r->error;
-    return store__check_pids(r, built->pids, built->pids_n);
+    return store__check_partition_ids(r, built->partition_ids, built->partition_ids_n);
 }
 
 int store__check_indexes(struct store_request *r)
@@ -211,8 +214,8 @@ bool store__add_page_row(struct store_request *r, struct store_page *page,
     return true;
 }
 
-bool store__add_scanned(struct store_request *r, store_pid pid, struct troupe_bytes id,
-                        bool deleted, size_t *examined_n)
+bool store__add_scanned(struct store_request *r, store_partition_id partition_id,
+                        struct troupe_bytes id, bool deleted, size_t *examined_n)
 {
     struct store_index_scan *scan = &r->u.index_scan;
     scan->more = *examined_n == scan->rows_max;
@@ -220,7 +223,8 @@ bool store__add_scanned(struct store_request *r, store_pid pid, struct troupe_by
         return false;
     if ((*examined_n)++ == 0)
         scan->keys = arena_alloc(r->arena, scan->rows_max * sizeof *scan->keys);
-    scan->last = (struct store_key){.pid = pid, .kind = scan->kind, .id = arena_copy(r->arena, id)};
+    scan->last = (struct store_key){
+        .partition_id = partition_id, .kind = scan->kind, .id = arena_copy(r->arena, id)};
     if (scan->keys == NULL || scan->last.id.data == NULL) {
         store__fail_memory(r);
         return false;
@@ -236,9 +240,9 @@ int store__read_pending(struct store_request *r, struct store_index_state *state
     state->pending = arena_alloc(r->arena, (bitmap.len * 8 + 1) * sizeof *state->pending);
     if (state->pending == NULL)
         return store__fail_memory(r);
-    for (store_pid pid = 0; pid < bitmap.len * 8; pid++) {
-        if ((bitmap.data[pid / 8] >> pid % 8 & 1) != 0)
-            state->pending[state->pending_n++] = pid;
+    for (store_partition_id partition_id = 0; partition_id < bitmap.len * 8; partition_id++) {
+        if ((bitmap.data[partition_id / 8] >> partition_id % 8 & 1) != 0)
+            state->pending[state->pending_n++] = partition_id;
     }
     return 0;
 }

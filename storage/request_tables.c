@@ -71,12 +71,12 @@ static int check_behind(struct store_request *r)
 {
     const struct store_behind *behind = &r->u.behind;
     if (behind->rows_max == 0 || behind->rows_max > STORE_BEHIND_MAX ||
-        behind->pids_n > STORE_PIDS_MAX)
+        behind->partition_ids_n > STORE_PARTITION_IDS_MAX)
         return store__fail(r, TROUPE_EINVAL,
                            "expected at most %d partitions and 1 to %d rows per request",
-                           STORE_PIDS_MAX, STORE_BEHIND_MAX);
-    for (size_t i = 1; i < behind->pids_n; i++) {
-        if (behind->pids[i] <= behind->pids[i - 1])
+                           STORE_PARTITION_IDS_MAX, STORE_BEHIND_MAX);
+    for (size_t i = 1; i < behind->partition_ids_n; i++) {
+        if (behind->partition_ids[i] <= behind->partition_ids[i - 1])
             return store__fail(r, TROUPE_EINVAL, "the partitions must ascend");
     }
     return 0;

@@ -28,7 +28,7 @@ struct store_entry {
 
 struct store_range {
     /* in */
-    store_pid pid;
+    store_partition_id partition_id;
     uint64_t number;
     /* from <= key < to, bytewise; an empty `to` means no end. Each has at most 513 bytes. The
      * caller keeps a log's range above `low`. */
@@ -53,8 +53,8 @@ struct store_entries {
 struct store_reap {
     /* in */
     uint32_t limit; /* of entries; 1 to STORE_REAP_MAX */
-    bool for_purge; /* only the dropped collections of partition `pid` */
-    store_pid pid;
+    bool for_purge; /* only the dropped collections of partition `partition_id` */
+    store_partition_id partition_id;
     /* out */
     size_t removed_n; /* entries */
     bool more;        /* such garbage is left, even if another run is deleting it */

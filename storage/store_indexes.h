@@ -91,8 +91,8 @@ struct store_index_trim {
 struct store_index_state {
     uint64_t number;
     uint32_t build;
-    bool complete;      /* some build has ended since the last STORE_INDEX_BUILD */
-    store_pid *pending; /* ascending: the partitions that the build has yet to visit */
+    bool complete;               /* some build has ended since the last STORE_INDEX_BUILD */
+    store_partition_id *pending; /* ascending: the partitions that the build has yet to visit */
     size_t pending_n;
     uint32_t missing_n, stale_n, failed_n; /* placeholders, up to STORE_PLACEHOLDERS_COUNTED each */
 };
@@ -110,17 +110,19 @@ struct store_index_states {
 struct store_index_scan {
     /* in */
     enum {
-        STORE_SCAN_KIND,    /* the entities of `kind` in `pids`, without tombstones, in key order */
+        STORE_SCAN_KIND,    /* the entities of `kind` in `partition_ids`, without tombstones, in key
+                               order */
         STORE_SCAN_MISSING, /* the entities with that placeholder in the index `number`, by id */
         STORE_SCAN_STALE,
         STORE_SCAN_FAILED,
     } what;
-    struct troupe_bytes kind; /* always set; the results point to it */
-    const store_pid *pids;    /* ascending, distinct, at most STORE_RECENT_MAX */
-    size_t pids_n;
+    struct troupe_bytes kind;                /* always set; the results point to it */
+    const store_partition_id *partition_ids; /* ascending, distinct, at most STORE_RECENT_MAX */
+    size_t partition_ids_n;
     uint64_t number;
-    struct store_key after; /* id.len 0: no cursor. With `pids`, its pid is pids[0] */
-    uint32_t rows_max;      /* 1 to STORE_LIST_MAX */
+    struct store_key
+        after; /* id.len 0: no cursor. With `partition_ids`, its partition id is partition_ids[0] */
+    uint32_t rows_max; /* 1 to STORE_LIST_MAX */
     /* out, in the arena */
     struct store_key *keys;
     size_t keys_n;
@@ -137,9 +139,9 @@ struct store_index_built {
     uint64_t generation;
     uint64_t number;
     uint32_t build;
-    const store_pid *pids; /* ascending, distinct; 1 to STORE_PIDS_MAX */
+    const store_partition_id *partition_ids; /* ascending, distinct; 1 to STORE_PARTITION_IDS_MAX */
     const uint64_t *epochs;
-    size_t pids_n;
+    size_t partition_ids_n;
     uint64_t server_limit; /* as in TRANSACT */
 };
 

@@ -3,14 +3,14 @@
 #define TROUPE_STORAGE_STORE_PARTITIONS_H
 
 struct store_claimed {
-    store_pid pid;
+    store_partition_id partition_id;
     uint64_t epoch;      /* the epoch after the claim */
     uint64_t epoch_prev; /* the epoch before the claim */
 };
 
 /* A partition whose owner has ended and whose crash recovery holds it; see HOLD. */
 struct store_awaited {
-    store_pid pid;
+    store_partition_id partition_id;
     uint64_t epoch;    /* the ended owner's epoch */
     const char *owner; /* the ended owner's name, in the arena */
     uint64_t hold;     /* never 0; each renewal changes the value */
@@ -18,7 +18,7 @@ struct store_awaited {
 
 /* A partition that a claim has missed because another active run owns it. */
 struct store_missed {
-    store_pid pid;
+    store_partition_id partition_id;
     uint64_t epoch;
     const char *owner; /* in the arena */
 };
@@ -26,8 +26,8 @@ struct store_missed {
 /* CLAIM: takes each requested partition that has no owner, or whose owning run is no longer active.
  * Sets owner = the caller and epoch = max(epoch, timeline << 40) + 1. The caller's lease row must
  * be active, checked and locked in the same transaction; otherwise TROUPE_EFENCED. Rows are locked
- * in pid order. Partitions of other active owners are returned in `missed`. A partition whose owner
- * ends, or that gets a hold, during the claim may be in none of the lists.
+ * in partition order. Partitions of other active owners are returned in `missed`. A partition whose
+ * owner ends, or that gets a hold, during the claim may be in none of the lists.
  *
  * A partition that the caller's run already owns is returned again with epoch_prev == epoch, so a
  * retry after an unknown outcome is safe. Submit loads of the claimed partitions only after the
@@ -39,10 +39,10 @@ struct store_claim {
     /* in */
     const char *name;
     uint64_t generation;
-    const store_pid *pids; /* ascending, distinct; must stay valid until done */
-    size_t pids_n;
+    const store_partition_id *partition_ids; /* ascending, distinct; must stay valid until done */
+    size_t partition_ids_n;
     bool impatient;
-    /* out: in pid order, in the arena */
+    /* out: in partition order, in the arena */
     struct store_claimed *claimed;
     size_t claimed_n;
     struct store_awaited *awaited;
@@ -62,7 +62,7 @@ enum store_cause {
 };
 
 struct store_move {
-    store_pid pid;
+    store_partition_id partition_id;
     uint64_t epoch; /* in `moves`: the caller's epoch; in `moved`: the new owner's epoch */
 };
 
@@ -70,7 +70,7 @@ struct store_move {
  * at exactly move.epoch, sets owner = (to, to_generation) and epoch = max(epoch, timeline << 40) +
  * 1. Both lease rows are checked and locked in the same transaction. If the caller's row is not
  * active: TROUPE_EFENCED. If the receiver's row is not active, nothing moves. Rows are locked in
- * pid order.
+ * partition order.
  *
  * A partition that (to, to_generation) already owns at an epoch above move.epoch is returned with
  * its current epoch, even if that run is no longer active. So a retry after an unknown outcome is
@@ -81,10 +81,11 @@ struct store_transfer {
     uint64_t generation;
     const char *to;
     uint64_t to_generation;
-    enum store_cause cause;         /* JOIN or DRAIN */
-    const struct store_move *moves; /* distinct pids, ascending; must stay valid until done */
+    enum store_cause cause; /* JOIN or DRAIN */
+    const struct store_move
+        *moves; /* distinct partition ids, ascending; must stay valid until done */
     size_t moves_n;
-    /* out: in pid order, in the arena */
+    /* out: in partition order, in the arena */
     struct store_move *moved;
     size_t moved_n;
 };
@@ -94,7 +95,7 @@ struct store_transfer {
  * the epoch, so a claim or a transfer removes it. LEAVE and EVICT do not.
  *
  * A HOLD request either waits for a concurrent claim or transfer of its partitions, or is visible
- * to it. Rows are locked in pid order. */
+ * to it. Rows are locked in partition order. */
 enum store_hold_what {
     /* Puts a hold on each partition, or renews the one that it has. A hold that has ended stays
      * ended for the rest of the epoch, so a late attempt delays no claim. `done`: the partition
@@ -108,7 +109,7 @@ enum store_hold_what {
 };
 
 struct store_held {
-    store_pid pid;
+    store_partition_id partition_id;
     uint64_t epoch;
 };
 
@@ -116,7 +117,7 @@ struct store_hold {
     /* in */
     const char *name;
     enum store_hold_what what;
-    /* Distinct pids, ascending; must stay valid until done. */
+    /* Distinct partition ids, ascending; must stay valid until done. */
     const struct store_held *partitions;
     size_t partitions_n;
     /* out: one for each partition, in the arena */
@@ -134,7 +135,7 @@ struct store_change {
 
 struct store_history {
     /* in */
-    store_pid pid;
+    store_partition_id partition_id;
     /* out: in the arena */
     struct store_change *changes;
     size_t changes_n;
@@ -152,7 +153,7 @@ struct store_owner {
  * container adds one. */
 struct store_owners {
     char cluster_uid[STORE_UID_BYTES + 1];
-    struct store_owner *owners; /* one per pid, in the arena */
+    struct store_owner *owners; /* one per partition, in the arena */
     size_t owners_n;
     struct store_node *nodes; /* in the arena */
     size_t nodes_n;

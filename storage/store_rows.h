@@ -89,13 +89,13 @@ static inline bool store_lacks_base(struct store_base base, bool found, uint64_t
     return base.version != 0 && (found ? stored_version < base.version : !base.may_be_swept);
 }
 
-/* Compares two rows by pid, kind and id, bytewise, for qsort. */
+/* Compares two rows by partition, kind and id, bytewise, for qsort. */
 static inline int store_compare_rows(const void *left, const void *right)
 {
     const struct store_key *a = &((const struct store_row *)left)->key;
     const struct store_key *b = &((const struct store_row *)right)->key;
-    if (a->pid != b->pid)
-        return a->pid < b->pid ? -1 : 1;
+    if (a->partition_id != b->partition_id)
+        return a->partition_id < b->partition_id ? -1 : 1;
     bool same_kind = troupe_bytes_equal(a->kind, b->kind);
     struct troupe_bytes x = same_kind ? a->id : a->kind, y = same_kind ? b->id : b->kind;
     size_t len = x.len < y.len ? x.len : y.len;
@@ -194,7 +194,7 @@ struct store_save {
     /* Rows not written because the store has a newer (epoch, version). To identify them, the caller
      * saves subsets again, which is idempotent. */
     size_t skipped;
-    store_pid *fenced; /* ascending, in the arena */
+    store_partition_id *fenced; /* ascending, in the arena */
     size_t fenced_n;
     /* Describes another session that holds the lock on all saves of this run; in the arena. While
      * that lock is held, the run's saves are slower and its partitions cannot move. NULL: no such

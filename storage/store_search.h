@@ -6,8 +6,8 @@
 /* RECENT: lists the non-deleted entities of the given partitions that were saved within the last
  * within_ms, by the store's clock. There is no index by time, because every save would have to
  * update it. So the store scans the partitions in key order: at most rows_max rows, and fewer if
- * the scan is slow. If `more` is true, continue with after = last and the pids from last.pid on. An
- * entity saved between two requests may be missed. */
+ * the scan is slow. If `more` is true, continue with after = last and the partition ids from
+ * last.partition_id on. An entity saved between two requests may be missed. */
 struct store_saved {
     struct store_key key;
     uint64_t age_ms; /* since the entity was saved */
@@ -15,9 +15,10 @@ struct store_saved {
 
 struct store_recent {
     /* in */
-    const store_pid *pids; /* ascending, distinct; must stay valid until done */
-    size_t pids_n;
-    struct store_key after; /* start after this key, whose pid is pids[0]; kind.len 0: no cursor */
+    const store_partition_id *partition_ids; /* ascending, distinct; must stay valid until done */
+    size_t partition_ids_n;
+    struct store_key after; /* start after this key, whose partition id is partition_ids[0];
+                               kind.len 0: no cursor */
     uint64_t within_ms;     /* below 2^42 */
     uint32_t rows_max;      /* 1 to STORE_RECENT_MAX */
     /* out: in the arena */
@@ -34,20 +35,20 @@ struct store_wake_row {
 
 /* WAKES: lists the entities of the given partitions that are due to wake by until_ms, at most
  * rows_max. Rows are ordered by partition, then by due time. If `more` is true, continue with after
- * = the last row and the pids from that row's pid on. An entity saved between two requests may be
- * missed or returned twice.
+ * = the last row and the partition ids from that row's partition id on. An entity saved between two
+ * requests may be missed or returned twice.
  *
  * The cost is one index search per partition plus the rows returned, however many rows are due. To
  * find the most urgent rows of many partitions with a backlog, request a few rows from each
  * partition separately. */
 struct store_wakes {
     /* in */
-    const store_pid *pids; /* ascending, distinct; must stay valid until done */
-    size_t pids_n;
+    const store_partition_id *partition_ids; /* ascending, distinct; must stay valid until done */
+    size_t partition_ids_n;
     uint64_t until_ms; /* due_ms <= until_ms; below STORE_WAKE_NEVER */
     uint32_t rows_max; /* 1 to STORE_WAKES_MAX */
-    /* Start after this row, whose pid is pids[0]. Only its key and due_ms are used, and the row
-     * need not exist any more. kind.len 0: no cursor. */
+    /* Start after this row, whose partition id is partition_ids[0]. Only its key and due_ms are
+     * used, and the row need not exist any more. kind.len 0: no cursor. */
     struct store_wake_row after;
     /* out: in the arena */
     struct store_wake_row *rows;
@@ -85,7 +86,8 @@ struct store_waits {
 struct store_list {
     /* in */
     struct troupe_bytes kind; /* len 0: all kinds */
-    struct store_key after;   /* start after this key; with empty kind and id: start at its pid */
+    struct store_key
+        after; /* start after this key; with empty kind and id: start at its partition id */
     /* List tombstones instead of live entities: those that are at least older_ms old and have no
      * plans. SWEEP removes these rows. */
     bool deleted;

@@ -135,8 +135,8 @@ struct store_behind_kind {
 
 struct store_behind {
     /* in */
-    const store_pid *pids; /* ascending, distinct; must stay valid until done */
-    size_t pids_n;
+    const store_partition_id *partition_ids; /* ascending, distinct; must stay valid until done */
+    size_t partition_ids_n;
     uint32_t rows_max; /* 1 to STORE_BEHIND_MAX */
     bool counts;       /* fill in `kinds`; the cost grows with the number of entities behind */
     /* out: in the arena */

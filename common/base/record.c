@@ -63,7 +63,7 @@ void record_write(const struct record *r, uint8_t *to)
     put32(to + 4, (uint32_t)len);
     put64(to + 8, r->epoch);
     put64(to + 16, r->version);
-    put32(to + 24, r->pid);
+    put32(to + 24, r->partition_id);
     put32(to + 28, (uint32_t)r->state.len);
     put32(to + 32, (uint32_t)r->envelope.len);
     to[36] = FORMAT;
@@ -124,7 +124,7 @@ size_t record_read(struct troupe_bytes from, struct record *r)
         (logged && get32(head + 40) > RECORD_BYTES_MAX) ||
         get32(head) != crc32c(head + CRC_BYTES, len - CRC_BYTES))
         return 0;
-    *r = (struct record){.pid = get32(head + 24),
+    *r = (struct record){.partition_id = get32(head + 24),
                          .deleted = (flags & FLAG_DELETED) != 0,
                          .epoch = get64(head + 8),
                          .version = get64(head + 16),

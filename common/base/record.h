@@ -47,7 +47,7 @@ struct record_log {
 
 /* The members mean what those of struct store_row do. */
 struct record {
-    uint32_t pid;
+    uint32_t partition_id;
     bool deleted;
     uint64_t epoch, version;
     uint64_t base_version; /* with base_may_be_swept: a struct store_base */

@@ -119,7 +119,7 @@ struct letter *letter_new_for(struct calls *calls, enum message_type type, uint8
     l->m.kind = kind;
     l->m.method = method;
     l->m.hash = hash;
-    l->m.pid = name_partition(hash, calls->self->partition_bits);
+    l->m.partition_id = name_partition(hash, calls->self->partition_bits);
     l->id = append(l, &at, id);
     l->payload = append(l, &at, payload);
     l->caller_id = append(l, &at, caller_id);

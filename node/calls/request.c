@@ -72,8 +72,8 @@ static void revoke(struct calls *calls, struct message *m, const char *why)
  * (One that we have handed over has taken along what its handlers did.) */
 static bool is_lost(const struct calls *calls, const struct message *m, bool now)
 {
-    const struct ownership_entry *e = &calls->ownership->entries[m->pid];
-    bool limbo = e->kept != 0 && !ownership_is_held(calls->ownership, m->pid);
+    const struct ownership_entry *e = &calls->ownership->entries[m->partition_id];
+    bool limbo = e->kept != 0 && !ownership_is_held(calls->ownership, m->partition_id);
     return m->executed && (e->lost > m->losses_n || (now && limbo));
 }
 

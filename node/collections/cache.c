@@ -305,7 +305,7 @@ bool cache_plan_ahead(struct entry_cache *cache, const struct store_range *misse
     uint32_t limit = (uint32_t)cache->misses * AHEAD_STEP;
     limit = limit < ENTRIES_READ_MAX ? limit : ENTRIES_READ_MAX;
     *ahead =
-        (struct store_range){.pid = missed->pid,
+        (struct store_range){.partition_id = missed->partition_id,
                              .number = missed->number,
                              .from = item == NULL ? troupe_bytes("", 0) : entry_change_key(item),
                              .to = ENTRY_KEYS_END,

@@ -48,7 +48,8 @@ void page_restart(struct page *p);
  * or TROUPE_EBUSY if the store is needed. */
 int page_merge(struct page *p, const struct collection *c, struct arena *arena,
                struct page_result *out);
-/* Returns the range to read next, without its `pid`. It is valid until the page is used again. */
+/* Returns the range to read next, without its `partition_id`. It is valid until the page is used
+ * again. */
 struct store_range page_wanted(struct page *p, const struct collection *c);
 /* Copies the store's answer. Returns 0, TROUPE_ENOMEM, TROUPE_EMALFORMED, or TROUPE_EVERSION if the
  * overlay does not reach back to the answer. */

@@ -8,7 +8,7 @@
 /* Partitions of one owner that were claimed before its crash recovery had written them. */
 struct hold_loss {
     char owner[STORE_NAME_BYTES_MAX + 1];
-    uint32_t partitions, first_pid;
+    uint32_t partitions, first_partition_id;
     uint64_t wall_ms; /* of the last such claim */
     bool abandoned;   /* by an operator; otherwise the recovery stopped renewing its hold */
 };

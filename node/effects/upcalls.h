@@ -18,7 +18,7 @@ struct upcalls {
 
     /* The store has another owner or another epoch of this partition than we have. uncertain: a
      * commit with an unknown outcome was on its way. */
-    void (*fenced)(void *node, uint32_t pid, bool uncertain);
+    void (*fenced)(void *node, uint32_t partition_id, bool uncertain);
     /* The store says that this node's lease has ended. */
     void (*evicted)(void *node);
     /* The node cannot go on, for this error; text: for people. */
@@ -37,9 +37,9 @@ struct upcalls {
     /* All runs of that node before this generation have ended. */
     void (*run_gone)(void *node, uint32_t who, uint64_t generation);
     /* A partition that a node is handing over to this one turns out to be owned by `who`. */
-    void (*owner_heard)(void *node, uint32_t pid, uint32_t who);
+    void (*owner_heard)(void *node, uint32_t partition_id, uint32_t who);
     /* The store's map says that a partition is still this node's. */
-    void (*confirmed)(void *node, uint32_t pid);
+    void (*confirmed)(void *node, uint32_t partition_id);
     /* Nobody knows whether the store has executed a claim of this node. */
     void (*claim_unsure)(void *node);
 
@@ -52,7 +52,7 @@ struct upcalls {
     void (*must_wake)(void *node, const struct store_key *key, uint64_t due_ms);
 };
 
-/* Calls one of these: UPCALL(fx->upcalls, fenced, pid, false). */
+/* Calls one of these: UPCALL(fx->upcalls, fenced, partition_id, false). */
 #define UPCALL(upcalls, what, ...) (upcalls)->what((upcalls)->node, ##__VA_ARGS__)
 
 #endif

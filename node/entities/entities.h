@@ -12,7 +12,7 @@
  * must not keep pointers to entities.
  *
  * "Step" and "collect" are the calls of the node's event loop (node/runtime/runtime.h). A "turn" of
- * the node is all steps up to the next collect. A `pid` is a partition number. */
+ * the node is all steps up to the next collect. */
 #ifndef TROUPE_NODE_ENTITIES_H
 #define TROUPE_NODE_ENTITIES_H
 
@@ -69,34 +69,34 @@ uint64_t entities_next_ns(const struct entities *es);
 
 /* Schedules warming: loads the partition's recently saved entities before they are called. For an
  * owned partition that has no entities in memory. */
-void entities_warm(struct entities *es, uint32_t pid);
+void entities_warm(struct entities *es, uint32_t partition_id);
 /* Resumes the loads, saves and invocations of a partition that this node may serve again. */
-void partition_resume(struct entities *es, uint32_t pid);
+void partition_resume(struct entities *es, uint32_t partition_id);
 /* Quiesces a frozen partition for a handoff. Returns true once no entity has a load, save, message
  * or call in progress. Times out the entities' calls made at or before waited_ns, and recalls their
  * invocations. With waited_ns 0, calls and invocations keep running. */
-bool partition_rest(struct entities *es, uint32_t pid, uint64_t waited_ns);
+bool partition_rest(struct entities *es, uint32_t partition_id, uint64_t waited_ns);
 /* Saves the changes of a frozen partition that must not move unsaved: a trail record is
  * valid only in its own epoch, which the move ends. Call repeatedly until the result is true. */
-bool partition_save(struct entities *es, uint32_t pid);
+bool partition_save(struct entities *es, uint32_t partition_id);
 /* Returns whether a locked or unwritable row blocks the partition's handoff, because an output or
  * partition_save waits for the row's commit. */
-bool partition_is_held(const struct entities *es, uint32_t pid);
+bool partition_is_held(const struct entities *es, uint32_t partition_id);
 /* Drops the entities of a lost partition. Outputs that wait for a commit fail, and unsent replies
  * from these entities become UNKNOWN. uncertain: an unconfirmed change may have been saved, so the
  * waiting outputs fail with UNKNOWN instead of ABORTED. */
-void partition_drop(struct entities *es, uint32_t pid, bool uncertain);
+void partition_drop(struct entities *es, uint32_t partition_id, bool uncertain);
 /* Drops the entities of a partition after a handoff, which has transferred their memory. Unsent
  * replies from these entities stay valid. */
-void partition_drop_moved(struct entities *es, uint32_t pid);
+void partition_drop_moved(struct entities *es, uint32_t partition_id);
 /* Drops the partition's loading and quarantined entities, except those that are changing their
  * keeper. Their messages return to routing. */
-void partition_drop_stateless(struct entities *es, uint32_t pid);
+void partition_drop_stateless(struct entities *es, uint32_t partition_id);
 /* Return the number of the partition's entities in memory, and their estimated memory use. */
-uint32_t partition_entities(const struct entities *es, uint32_t pid);
-uint64_t partition_bytes(const struct entities *es, uint32_t pid);
+uint32_t partition_entities(const struct entities *es, uint32_t partition_id);
+uint64_t partition_bytes(const struct entities *es, uint32_t partition_id);
 /* Returns the partition's table, for iterating over its entities: see table_slots. */
-struct table *entities_table(const struct entities *es, uint32_t pid);
+struct table *entities_table(const struct entities *es, uint32_t partition_id);
 
 /* ---- images: snapshots of entities for a handoff ---- */
 
@@ -105,9 +105,10 @@ struct table *entities_table(const struct entities *es, uint32_t pid);
 Troupe__Peer__Entity *image_capture(struct entities *es, struct arena *a, struct entity *e);
 /* Returns whether the next owner can load the entity from the store without losing anything. */
 bool image_may_be_left(const struct entity *e);
-/* Sets *pid to the image's partition. Returns false for an unknown kind or an invalid id. */
+/* Sets *partition_id to the image's partition. Returns false for an unknown kind or an invalid id.
+ */
 bool image_find_partition(const struct entities *es, const Troupe__Peer__Entity *from,
-                          uint32_t *pid);
+                          uint32_t *partition_id);
 /* Creates an entity from an image, in a partition that this node does not own yet. No handler runs
  * before partition_resume. Returns false on failure; the entity remains in the table if only its
  * timers or deferred replies could not be restored. */

@@ -83,8 +83,8 @@ void entity__forget_state(struct entities *es, struct entity *e, enum troupe_sto
         es->dirty_n--;
     }
     if (!entity__is_clean(e) && reason != TROUPE_STOP_SHUTDOWN) {
-        uint32_t pid = entity__pid(es, e);
-        versions__lose(es, pid, es->ownership->entries[pid].kept, e->version);
+        uint32_t partition_id = entity__partition_id(es, e);
+        versions__lose(es, partition_id, es->ownership->entries[partition_id].kept, e->version);
     }
     locked__over(es, e);
     entity__mark_unwritten(es, e, false);

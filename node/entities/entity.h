@@ -1,7 +1,7 @@
 /* An entity in memory: its phases, its state and its versions. Part of entities_impl.h.
  *
  * The "store" is Troupe's database. A "table-backed" entity gets its state from the application's
- * own tables instead (maps/tables_in.h). A `pid` is a partition number. */
+ * own tables instead (maps/tables_in.h). */
 #ifndef TROUPE_NODE_ENTITIES_ENTITY_H
 #define TROUPE_NODE_ENTITIES_ENTITY_H
 
@@ -17,10 +17,10 @@ enum {
     BLANK_IDLE_MS = 10000, /* upper limit on the idle timeout of a blank entity */
     QUARANTINE_MS_MIN = 1000,
     QUARANTINE_MS_MAX = 300000,
-    FULL_TOLD_MS = 60000,  /* minimum interval between warnings about too many letters */
-    LOCKED_RETRY_MS = 250, /* interval between attempts to save locked rows */
-    WARM_PIDS_MAX = 64,    /* partitions per warming query */
-    GIVEN_BITS = 48,       /* width of entity.given: fits in one word with the flags */
+    FULL_TOLD_MS = 60000,        /* minimum interval between warnings about too many letters */
+    LOCKED_RETRY_MS = 250,       /* interval between attempts to save locked rows */
+    WARM_PARTITION_IDS_MAX = 64, /* partitions per warming query */
+    GIVEN_BITS = 48,             /* width of entity.given: fits in one word with the flags */
     STATE_LARGE_BYTES = 1 << 20,
     PAYLOAD_LARGE_BYTES = 1024, /* run/limit.c counts payloads from this size on */
 };
@@ -293,7 +293,7 @@ static inline bool entity__is_blank(const struct entity *e)
     return e->version == 0 && !e->transient;
 }
 
-static inline uint32_t entity__pid(const struct entities *es, const struct entity *e)
+static inline uint32_t entity__partition_id(const struct entities *es, const struct entity *e)
 {
     return name_partition(e->hash, es->self->partition_bits);
 }
@@ -364,9 +364,9 @@ struct lost_versions {
 };
 
 /* Records a lost version: one that was never saved, but may have appeared in a reply or record. */
-void versions__lose(struct entities *es, uint32_t pid, uint64_t epoch, uint64_t version);
+void versions__lose(struct entities *es, uint32_t partition_id, uint64_t epoch, uint64_t version);
 /* Returns the highest lost version of the partition's current epoch, or 0. */
-uint64_t versions__lost(const struct entities *es, uint32_t pid);
+uint64_t versions__lost(const struct entities *es, uint32_t partition_id);
 /* Sets e->skips for an entity that starts at its row's version. purged: see entity__start. */
 void versions__start(struct entities *es, struct entity *e, uint64_t purged);
 /* Makes the next version of a running entity exceed the lost ones. */

@@ -53,7 +53,7 @@ struct feature {
     /* Fills in the feature's figures, from which the metrics are made. */
     void (*stats)(const struct entities *es, struct runtime_stats *stats);
     /* Notes that the node has begun to serve a partition, or serves it again. */
-    void (*gained)(struct entities *es, uint32_t pid);
+    void (*gained)(struct entities *es, uint32_t partition_id);
 
     /* ---- an entity's snapshot: see snapshot.h ---- */
 
@@ -201,7 +201,7 @@ void lock__lose(struct entities *es, struct entity *e);
 void wait_queues__take_later_calls(struct entities *es, struct entity *e);
 /* Ends the waits of a frozen partition's messages, which later ones would otherwise overtake at the
  * next owner. Returns false while a worker has a later call of one of them. */
-bool wait_queues__return_partition(struct entities *es, uint32_t pid);
+bool wait_queues__return_partition(struct entities *es, uint32_t partition_id);
 /* Returns the error with which the running participant has to refuse, or NULL. */
 const struct rpc_error *locks__why_spoiled(const struct troupe_ctx *ctx);
 /* Returns whether a lock keeps a change made at or before since_ns out of the save queues. */
@@ -307,7 +307,7 @@ bool tasks__hold_report(struct entities *es, struct entity *e, struct message *m
  * about to be unloaded. */
 void tasks__leave_tickets(struct entities *es, struct entity *e);
 /* Drops the tickets of a partition's entities. */
-void tasks__drop_partition(struct entities *es, uint32_t pid);
+void tasks__drop_partition(struct entities *es, uint32_t partition_id);
 
 /* ---- node/collections: tables and logs that belong to an entity ---- */
 

@@ -140,12 +140,12 @@ static const struct kind *addressee(const struct entities *es, const Troupe__Pee
 }
 
 bool image_find_partition(const struct entities *es, const Troupe__Peer__Entity *from,
-                          uint32_t *pid)
+                          uint32_t *partition_id)
 {
     uint64_t hash;
     if (addressee(es, from, &hash) == NULL)
         return false;
-    *pid = name_partition(hash, es->self->partition_bits);
+    *partition_id = name_partition(hash, es->self->partition_bits);
     return true;
 }
 

@@ -4,12 +4,12 @@
 #include "node/entities/persist/check.h"
 
 /* Entities that were set aside while the partition was in doubt go on. */
-void partition_resume(struct entities *es, uint32_t pid)
+void partition_resume(struct entities *es, uint32_t partition_id)
 {
-    struct table *t = &es->partitions[pid];
+    struct table *t = &es->partitions[partition_id];
     check__gained(es);
     EACH_FEATURE (es, f, gained)
-        f->gained(es, pid);
+        f->gained(es, partition_id);
     for (uint32_t i = 0; i < table_slots(t); i++) {
         struct entity *e = t->slots[i];
         if (e == NULL)
@@ -28,11 +28,12 @@ void partition_resume(struct entities *es, uint32_t pid)
     }
 }
 
-bool partition__stood(const struct entities *es, uint32_t pid, uint64_t epoch, uint64_t sent_ns)
+bool partition__stood(const struct entities *es, uint32_t partition_id, uint64_t epoch,
+                      uint64_t sent_ns)
 {
     bool older = es->self->timeline_ns != 0 && sent_ns <= es->self->timeline_ns;
-    return ownership_is_held(es->ownership, pid) && es->ownership->entries[pid].epoch == epoch &&
-           !older;
+    return ownership_is_held(es->ownership, partition_id) &&
+           es->ownership->entries[partition_id].epoch == epoch && !older;
 }
 
 /* The call that it has waited for longest, if that was made by then; else NULL. */
@@ -64,10 +65,10 @@ static void expire_all(struct entities *es, const struct table *t, uint64_t wait
     }
 }
 
-static void drop_all(struct entities *es, uint32_t pid, bool uncertain)
+static void drop_all(struct entities *es, uint32_t partition_id, bool uncertain)
 {
-    struct table *t = &es->partitions[pid];
-    tasks__drop_partition(es, pid);
+    struct table *t = &es->partitions[partition_id];
+    tasks__drop_partition(es, partition_id);
     while (t->count > 0) {
         uint32_t i = 0;
         while (t->slots[i] == NULL)
@@ -76,18 +77,18 @@ static void drop_all(struct entities *es, uint32_t pid, bool uncertain)
     }
 }
 
-void partition_drop(struct entities *es, uint32_t pid, bool uncertain)
+void partition_drop(struct entities *es, uint32_t partition_id, bool uncertain)
 {
-    if (es->ownership->entries[pid].kept != 0 || es->partitions[pid].count > 0)
-        ownership_note_loss(es->ownership, pid);
-    drop_all(es, pid, uncertain);
+    if (es->ownership->entries[partition_id].kept != 0 || es->partitions[partition_id].count > 0)
+        ownership_note_loss(es->ownership, partition_id);
+    drop_all(es, partition_id, uncertain);
 }
 
 /* Removing an entity may bring another one into a slot that has been looked at: so this goes on
  * until a whole round finds none. */
-void partition_drop_stateless(struct entities *es, uint32_t pid)
+void partition_drop_stateless(struct entities *es, uint32_t partition_id)
 {
-    struct table *t = &es->partitions[pid];
+    struct table *t = &es->partitions[partition_id];
     bool found = t->count > 0;
     while (found) {
         found = false;
@@ -102,30 +103,30 @@ void partition_drop_stateless(struct entities *es, uint32_t pid)
     }
 }
 
-void partition_drop_moved(struct entities *es, uint32_t pid)
+void partition_drop_moved(struct entities *es, uint32_t partition_id)
 {
-    const struct table *t = &es->partitions[pid];
+    const struct table *t = &es->partitions[partition_id];
     for (uint32_t i = 0; i < table_slots(t); i++) {
         if (t->slots[i] == NULL)
             continue;
         deferred__send_on(es, t->slots[i]);
         t->slots[i]->acked = false; /* the new owner has the changes */
     }
-    drop_all(es, pid, false);
+    drop_all(es, partition_id, false);
 }
 
-uint64_t partition_bytes(const struct entities *es, uint32_t pid)
+uint64_t partition_bytes(const struct entities *es, uint32_t partition_id)
 {
-    const struct table *t = &es->partitions[pid];
+    const struct table *t = &es->partitions[partition_id];
     uint64_t bytes = 0;
     for (uint32_t i = 0; i < table_slots(t); i++)
         bytes += t->slots[i] == NULL ? 0 : entity__memory(t->slots[i]);
     return bytes;
 }
 
-uint32_t partition_entities(const struct entities *es, uint32_t pid)
+uint32_t partition_entities(const struct entities *es, uint32_t partition_id)
 {
-    return es->partitions[pid].count;
+    return es->partitions[partition_id].count;
 }
 
 /* A change that moves unsaved is in no trail that counts until the receiver
@@ -137,9 +138,9 @@ static bool must_be_saved(const struct entities *es, const struct entity *e)
            (es->trailing != NULL || unsaved__has_stale_rows(&es->kinds->all[e->kind], e));
 }
 
-bool partition_is_held(const struct entities *es, uint32_t pid)
+bool partition_is_held(const struct entities *es, uint32_t partition_id)
 {
-    const struct table *t = &es->partitions[pid];
+    const struct table *t = &es->partitions[partition_id];
     for (uint32_t i = 0; es->locked.n + es->unwritten_n > 0 && i < table_slots(t); i++) {
         const struct entity *e = t->slots[i];
         if (e != NULL && (e->locked || e->unwritten) &&
@@ -149,9 +150,9 @@ bool partition_is_held(const struct entities *es, uint32_t pid)
     return false;
 }
 
-bool partition_save(struct entities *es, uint32_t pid)
+bool partition_save(struct entities *es, uint32_t partition_id)
 {
-    const struct table *t = &es->partitions[pid];
+    const struct table *t = &es->partitions[partition_id];
     bool saved = true;
     for (uint32_t s = 0; es->dirty_n > 0 && s < table_slots(t); s++) {
         struct entity *e = t->slots[s];
@@ -164,13 +165,13 @@ bool partition_save(struct entities *es, uint32_t pid)
     return saved;
 }
 
-bool partition_rest(struct entities *es, uint32_t pid, uint64_t waited_ns)
+bool partition_rest(struct entities *es, uint32_t partition_id, uint64_t waited_ns)
 {
-    const struct table *t = &es->partitions[pid];
-    bool quiet = wait_queues__return_partition(es, pid);
+    const struct table *t = &es->partitions[partition_id];
+    bool quiet = wait_queues__return_partition(es, partition_id);
     if (waited_ns > 0)
         expire_all(es, t, waited_ns);
-    partition_drop_stateless(es, pid); /* their messages wait for the partition */
+    partition_drop_stateless(es, partition_id); /* their messages wait for the partition */
     for (uint32_t s = 0; s < table_slots(t); s++) {
         struct entity *e = t->slots[s];
         if (e == NULL || e->phase != ENTITY_ACTIVE)
@@ -185,7 +186,7 @@ bool partition_rest(struct entities *es, uint32_t pid, uint64_t waited_ns)
     return quiet;
 }
 
-struct table *entities_table(const struct entities *es, uint32_t pid)
+struct table *entities_table(const struct entities *es, uint32_t partition_id)
 {
-    return &es->partitions[pid];
+    return &es->partitions[partition_id];
 }

@@ -117,11 +117,11 @@ bool snapshot_write_row(const struct entities *es, struct entity *e, const struc
                         struct arena *arena, struct store_row *row)
 {
     const struct kind *k = &es->kinds->all[e->kind];
-    uint32_t pid = entity__pid(es, e);
+    uint32_t partition_id = entity__partition_id(es, e);
     *row = (struct store_row){
         .data = e,
-        .key = {.pid = pid, .kind = k->name, .id = {e->id, e->id_len}},
-        .epoch = es->ownership->entries[pid].epoch,
+        .key = {.partition_id = partition_id, .kind = k->name, .id = {e->id, e->id_len}},
+        .epoch = es->ownership->entries[partition_id].epoch,
         .version = s->version,
         .base = s->base,
         .deleted = s->deleted,

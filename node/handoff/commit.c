@@ -29,14 +29,14 @@ void handoff__send_given(struct handoffs *hs, struct handoff *h)
 {
     Troupe__Peer__Transfer transfer;
     Troupe__Peer__Given given = TROUPE__PEER__GIVEN__INIT;
-    Troupe__Peer__Partition all[HANDOFF_PIDS_MAX], *pointers[HANDOFF_PIDS_MAX];
+    Troupe__Peer__Partition all[HANDOFF_PARTITION_IDS_MAX], *pointers[HANDOFF_PARTITION_IDS_MAX];
     handoff__name(hs, h, &transfer);
     given.transfer = &transfer;
     given.token = h->token;
     given.partitions = pointers;
     for (uint32_t i = 0; i < h->moves_n; i++) {
         troupe__peer__partition__init(&all[i]);
-        all[i].pid = h->moves[i].pid;
+        all[i].pid = h->moves[i].partition_id;
         all[i].epoch = h->moves[i].epoch;
         pointers[given.n_partitions++] = &all[i];
     }
@@ -53,17 +53,17 @@ static void settle_moves(struct handoffs *hs, struct handoff *h, const struct st
     size_t at = 0;
     uint32_t moved = 0;
     for (uint32_t i = 0; i < h->moves_n; i++) {
-        uint32_t pid = h->moves[i].pid;
-        const struct ownership_entry *e = &hs->ownership->entries[pid];
+        uint32_t partition_id = h->moves[i].partition_id;
+        const struct ownership_entry *e = &hs->ownership->entries[partition_id];
         bool ours = e->state == OWNERSHIP_FROZEN && e->epoch == h->moves[i].epoch;
-        while (at < done->moved_n && done->moved[at].pid < pid)
+        while (at < done->moved_n && done->moved[at].partition_id < partition_id)
             at++;
-        if (at == done->moved_n || done->moved[at].pid != pid)
+        if (at == done->moved_n || done->moved[at].partition_id != partition_id)
             continue;
         if (ours) {
-            ownership_give(hs->ownership, pid, done->moved[at].epoch, h->node);
-            partition_drop_moved(hs->entities, pid);
-            owner_gossip_tell(hs->ownership_part, pid);
+            ownership_give(hs->ownership, partition_id, done->moved[at].epoch, h->node);
+            partition_drop_moved(hs->entities, partition_id);
+            owner_gossip_tell(hs->ownership_part, partition_id);
         }
         h->moves[moved++] = done->moved[at];
     }
@@ -128,25 +128,26 @@ void handoff__commit_done(void *owner, struct store_slot *slot)
     }
 }
 
-static bool is_in_batch(const struct handoffs *hs, uint32_t pid)
+static bool is_in_batch(const struct handoffs *hs, uint32_t partition_id)
 {
     for (uint32_t i = 0; i < HANDOFFS_MAX; i++) {
         const struct handoff *h = &hs->out[i];
         bool moves = h->phase != HANDOFF_IDLE && h->phase != HANDOFF_KEEPING;
         for (uint32_t k = 0; moves && k < h->moves_n; k++) {
-            if (h->moves[k].pid == pid)
+            if (h->moves[k].partition_id == partition_id)
                 return true;
         }
     }
     return false;
 }
 
-void handoff_confirmed(struct handoffs *hs, uint32_t pid)
+void handoff_confirmed(struct handoffs *hs, uint32_t partition_id)
 {
-    if (hs->ownership->entries[pid].state != OWNERSHIP_FROZEN || is_in_batch(hs, pid))
+    if (hs->ownership->entries[partition_id].state != OWNERSHIP_FROZEN ||
+        is_in_batch(hs, partition_id))
         return;
-    ownership_thaw(hs->ownership, pid);
-    partition_resume(hs->entities, pid);
+    ownership_thaw(hs->ownership, partition_id);
+    partition_resume(hs->entities, partition_id);
     calls_retry_now(hs->calls);
     hs->wanted = true;
 }

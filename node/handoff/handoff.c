@@ -38,7 +38,7 @@ void handoff_close(struct handoffs *hs)
     for (uint32_t i = 0; i < HANDOFFS_MAX; i++)
         arena_close(&hs->commits[i].arena);
     for (uint32_t i = 0; i < INCOMING_MAX; i++)
-        free(hs->in[i].pids);
+        free(hs->in[i].partition_ids);
 }
 
 bool handoff_is_out(const struct handoffs *hs)

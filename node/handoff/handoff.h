@@ -28,7 +28,7 @@ enum {
     INCOMING_MAX = 64,
     /* A batch has at most so many partitions, and is closed when it has so many entities, or so
      * many bytes of them by estimate. */
-    HANDOFF_PIDS_MAX = 256,
+    HANDOFF_PARTITION_IDS_MAX = 256,
     HANDOFF_ENTITIES = 2000,
     HANDOFF_BYTES = 1 << 20,
     HANDOFF_PART_BYTES = 64 << 10,
@@ -48,10 +48,10 @@ enum handoff_phase {
 /* A batch on its way out. For all to read. */
 struct handoff {
     enum handoff_phase phase;
-    uint32_t node;                             /* the receiver */
-    uint64_t to_generation, generation;        /* the run that receives, and the run that gives */
-    uint64_t number;                           /* grows with each batch that is sent; 0: not sent */
-    struct store_move moves[HANDOFF_PIDS_MAX]; /* ascending */
+    uint32_t node;                      /* the receiver */
+    uint64_t to_generation, generation; /* the run that receives, and the run that gives */
+    uint64_t number;                    /* grows with each batch that is sent; 0: not sent */
+    struct store_move moves[HANDOFF_PARTITION_IDS_MAX]; /* ascending */
     uint32_t moves_n;
     uint32_t parts_n, parts_out; /* parts that were sent, and those of them without an answer */
     bool failed;                 /* some part was not taken */
@@ -77,8 +77,8 @@ struct incoming {
     uint32_t parts_n, parts_got; /* parts_n 0: not known before the last part */
     bool moved;  /* the store names us as the owner, and no claim of ours did that */
     bool unsure; /* a claim of ours may have won it: to own it says nothing of what has come */
-    store_pid *pids;
-    uint32_t pids_n;
+    store_partition_id *partition_ids;
+    uint32_t partition_ids_n;
     uint64_t begun_ns, entities;
     uint64_t look_ns; /* when to read the map if the giver has stayed silent */
 
@@ -150,7 +150,7 @@ bool handoff_is_out(const struct handoffs *hs);
 void handoff_abort_all(struct handoffs *hs);
 /* Lets a partition run again that this node still owns by the store's map, if a commit has left it
  * frozen without moving it. */
-void handoff_confirmed(struct handoffs *hs, uint32_t pid);
+void handoff_confirmed(struct handoffs *hs, uint32_t partition_id);
 
 /* ---- on the way in ---- */
 
@@ -166,7 +166,7 @@ struct peer_answer handoff_vouch(struct handoffs *hs, const Troupe__Peer__Vouch 
  * may be ours, and the store is asked; one with missing parts is forgotten. */
 void incoming_lost_giver(struct handoffs *hs, uint32_t node, uint64_t generation);
 /* Ends the batch that was to bring a partition which another node is said to own. */
-void incoming_owner_heard(struct handoffs *hs, uint32_t pid, uint32_t node);
+void incoming_owner_heard(struct handoffs *hs, uint32_t partition_id, uint32_t node);
 /* Notes that a claim of this node may have been executed, and nobody knows. If the store then names
  * us as the owner of an orphan, that does not prove a handover: its giver may have kept it, gone
  * on, and died. */

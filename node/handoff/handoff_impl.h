@@ -59,12 +59,12 @@ struct incoming *incoming__of(struct handoffs *hs, uint32_t node, uint64_t from_
 /* Returns a free place; NULL: too many batches are coming. */
 struct incoming *incoming__place(struct handoffs *hs);
 /* Returns whether the partition is among those of the batch. */
-bool incoming__has(const struct incoming *in, uint32_t pid);
+bool incoming__has(const struct incoming *in, uint32_t partition_id);
 bool incoming__is_whole(const struct incoming *in);
 /* Frees the place. What has come of the batch is dropped, but for partitions that are ours now. */
 void incoming__forget(struct handoffs *hs, struct incoming *in);
 /* Returns a batch that is to bring this partition; NULL: there is none. */
-struct incoming *incoming__bringing(struct handoffs *hs, uint32_t pid);
+struct incoming *incoming__bringing(struct handoffs *hs, uint32_t partition_id);
 /* Asks the store for the outcome, if the batch has come whole: the giver will not tell it. */
 void incoming__orphan(struct handoffs *hs, struct incoming *in);
 /* Does what is due: batches whose giver is silent, and orphans that the store has judged. */

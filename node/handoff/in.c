@@ -17,13 +17,13 @@
 static bool can_come(const struct handoffs *hs, const Troupe__Peer__Take *take)
 {
     for (size_t i = 0; i < take->n_partitions; i++) {
-        uint32_t pid = take->partitions[i]->pid;
-        if (pid >= hs->self->config.partitions ||
+        uint32_t partition_id = take->partitions[i]->pid;
+        if (partition_id >= hs->self->config.partitions ||
             take->partitions[i]->epoch > OWNER_MAP_EPOCH_MAX ||
-            hs->ownership->entries[pid].state > OWNERSHIP_WANTED)
+            hs->ownership->entries[partition_id].state > OWNERSHIP_WANTED)
             return false;
     }
-    return take->n_partitions > 0 && take->n_partitions <= HANDOFF_PIDS_MAX;
+    return take->n_partitions > 0 && take->n_partitions <= HANDOFF_PARTITION_IDS_MAX;
 }
 
 /* A message may come long after it was sent, over a connection that had been given up; its batch is
@@ -68,24 +68,24 @@ static struct peer_answer begin_batch(struct handoffs *hs, const Troupe__Peer__T
             TROUPE_UNAVAILABLE,
             "an earlier batch with these partitions may still be in progress: retry later");
     struct incoming *in = incoming__place(hs);
-    store_pid *pids = calloc(HANDOFF_PIDS_MAX, sizeof *pids);
-    if (in == NULL || pids == NULL) {
-        free(pids);
+    store_partition_id *partition_ids = calloc(HANDOFF_PARTITION_IDS_MAX, sizeof *partition_ids);
+    if (in == NULL || partition_ids == NULL) {
+        free(partition_ids);
         return ANSWER(TROUPE_RESOURCE_EXHAUSTED, "too many incoming batches: retry later");
     }
     *in = (struct incoming){.node = node,
                             .from_generation = take->transfer->from_generation,
                             .number = take->transfer->number,
-                            .pids = pids,
+                            .partition_ids = partition_ids,
                             .begun_ns = hs->fx->now.mono_ns};
     incoming__move(in, INCOMING_COMING);
     for (size_t i = 0; i < take->n_partitions; i++) {
-        uint32_t pid = pids[in->pids_n++] = take->partitions[i]->pid;
-        ownership_unwant(hs->ownership, pid);
-        partition_drop(hs->entities, pid, false);
-        ownership_forget(hs->ownership, pid);
-        ownership_learn(hs->ownership, pid, take->partitions[i]->epoch, node);
-        hs->ownership->entries[pid].coming = true;
+        uint32_t partition_id = partition_ids[in->partition_ids_n++] = take->partitions[i]->pid;
+        ownership_unwant(hs->ownership, partition_id);
+        partition_drop(hs->entities, partition_id, false);
+        ownership_forget(hs->ownership, partition_id);
+        ownership_learn(hs->ownership, partition_id, take->partitions[i]->epoch, node);
+        hs->ownership->entries[partition_id].coming = true;
     }
     vouch__ask(hs, in);
     topics_expect(hs->topics, take);
@@ -100,10 +100,10 @@ static struct peer_answer begin_batch(struct handoffs *hs, const Troupe__Peer__T
 static bool build(struct handoffs *hs, const struct incoming *in, const Troupe__Peer__Take *take,
                   const Troupe__Peer__Entity *from)
 {
-    uint32_t pid;
-    return image_find_partition(hs->entities, from, &pid) && incoming__has(in, pid) &&
-           hs->ownership->entries[pid].coming && take->timeline >= hs->self->timeline &&
-           image_build(hs->entities, from);
+    uint32_t partition_id;
+    return image_find_partition(hs->entities, from, &partition_id) &&
+           incoming__has(in, partition_id) && hs->ownership->entries[partition_id].coming &&
+           take->timeline >= hs->self->timeline && image_build(hs->entities, from);
 }
 
 /* False: a change that is not persisted yet would be lost. The giver keeps the batch, and persists
@@ -162,14 +162,14 @@ struct peer_answer incoming_take(struct handoffs *hs, const Troupe__Peer__Take *
     return answer;
 }
 
-static void become_owner(struct handoffs *hs, uint32_t pid, uint64_t epoch)
+static void become_owner(struct handoffs *hs, uint32_t partition_id, uint64_t epoch)
 {
-    hs->ownership->entries[pid].coming = false;
+    hs->ownership->entries[partition_id].coming = false;
     claims_won_one(hs->ownership_part);
-    ownership_take(hs->ownership, pid, epoch);
-    topics_arrive(hs->topics, pid);
-    owner_gossip_tell(hs->ownership_part, pid);
-    partition_resume(hs->entities, pid);
+    ownership_take(hs->ownership, partition_id, epoch);
+    topics_arrive(hs->topics, partition_id);
+    owner_gossip_tell(hs->ownership_part, partition_id);
+    partition_resume(hs->entities, partition_id);
     hs->totals.partitions_in++;
 }
 
@@ -189,8 +189,9 @@ static bool is_of_deposed(const struct handoffs *hs, const Troupe__Peer__Given *
 static void hear_of_unknown(struct handoffs *hs, const Troupe__Peer__Given *given)
 {
     for (size_t i = 0; i < given->n_partitions; i++) {
-        uint32_t pid = given->partitions[i]->pid;
-        if (pid >= hs->self->config.partitions || ownership_is_held(hs->ownership, pid))
+        uint32_t partition_id = given->partitions[i]->pid;
+        if (partition_id >= hs->self->config.partitions ||
+            ownership_is_held(hs->ownership, partition_id))
             continue;
         members_refuse(hs->members, REFUSED_GIVEN, transfer_bytes(given->transfer->from), 1);
         claims_want_map(hs->ownership_part);
@@ -218,17 +219,18 @@ struct peer_answer incoming_given(struct handoffs *hs, const Troupe__Peer__Given
         return answer;
     }
     for (size_t i = 0; i < given->n_partitions; i++) {
-        uint32_t pid = given->partitions[i]->pid;
-        if (pid >= hs->self->config.partitions ||
+        uint32_t partition_id = given->partitions[i]->pid;
+        if (partition_id >= hs->self->config.partitions ||
             given->partitions[i]->epoch > OWNER_MAP_EPOCH_MAX ||
-            ownership_is_held(hs->ownership, pid))
+            ownership_is_held(hs->ownership, partition_id))
             continue;
-        const struct ownership_entry *e = &hs->ownership->entries[pid];
+        const struct ownership_entry *e = &hs->ownership->entries[partition_id];
         /* An epoch that other nodes tell may be wrong; one that the store has told may not. */
-        if (whole && incoming__has(in, pid) && e->coming && given->partitions[i]->epoch >= e->sure)
-            become_owner(hs, pid, given->partitions[i]->epoch);
+        if (whole && incoming__has(in, partition_id) && e->coming &&
+            given->partitions[i]->epoch >= e->sure)
+            become_owner(hs, partition_id, given->partitions[i]->epoch);
         else /* the store gave us the partition, and we have nothing of it */
-            ownership_want(hs->ownership, pid);
+            ownership_want(hs->ownership, partition_id);
     }
     hs->totals.batches_in++;
     hs->totals.entities_in += in->entities;

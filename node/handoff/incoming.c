@@ -51,10 +51,10 @@ struct incoming *incoming__find(struct handoffs *hs, const Troupe__Peer__Transfe
                         t->from_generation, t->number);
 }
 
-bool incoming__has(const struct incoming *in, uint32_t pid)
+bool incoming__has(const struct incoming *in, uint32_t partition_id)
 {
-    for (uint32_t i = 0; i < in->pids_n; i++) {
-        if (in->pids[i] == pid)
+    for (uint32_t i = 0; i < in->partition_ids_n; i++) {
+        if (in->partition_ids[i] == partition_id)
             return true;
     }
     return false;
@@ -62,15 +62,15 @@ bool incoming__has(const struct incoming *in, uint32_t pid)
 
 /* Which partitions are orphans is written down in the ownership, for whoever asks the store for
  * them. */
-static void note_orphans(struct handoffs *hs, const store_pid *pids, uint32_t n)
+static void note_orphans(struct handoffs *hs, const store_partition_id *partition_ids, uint32_t n)
 {
     for (uint32_t i = 0; i < n; i++) {
-        uint8_t *orphan = &hs->ownership->entries[pids[i]].orphan;
+        uint8_t *orphan = &hs->ownership->entries[partition_ids[i]].orphan;
         *orphan = ORPHAN_NONE;
         for (uint32_t k = 0; k < INCOMING_MAX; k++) {
             const struct incoming *in = &hs->in[k];
             if (in->node == NODE_NONE || in->phase != INCOMING_ORPHAN ||
-                !incoming__has(in, pids[i]))
+                !incoming__has(in, partition_ids[i]))
                 continue;
             if (!in->unsure)
                 *orphan = ORPHAN_SURE;
@@ -86,20 +86,20 @@ static void release(struct handoffs *hs, struct incoming *in)
     *in = (struct incoming){.node = NODE_NONE, .phase = was.phase};
     incoming__move(in, INCOMING_FREE);
     if (was.phase == INCOMING_ORPHAN)
-        note_orphans(hs, was.pids, was.pids_n);
-    free(was.pids);
+        note_orphans(hs, was.partition_ids, was.partition_ids_n);
+    free(was.partition_ids);
 }
 
 void incoming__forget(struct handoffs *hs, struct incoming *in)
 {
-    for (uint32_t i = 0; i < in->pids_n; i++) {
-        struct ownership_entry *e = &hs->ownership->entries[in->pids[i]];
+    for (uint32_t i = 0; i < in->partition_ids_n; i++) {
+        struct ownership_entry *e = &hs->ownership->entries[in->partition_ids[i]];
         if (!e->coming)
             continue;
         e->coming = false;
-        partition_drop(hs->entities, in->pids[i], false);
+        partition_drop(hs->entities, in->partition_ids[i], false);
         /* Gossip that names this node as the owner was ignored while the batch was coming. */
-        if (owner_gossip_successor(hs->ownership_part, in->pids[i]) == hs->members->me)
+        if (owner_gossip_successor(hs->ownership_part, in->partition_ids[i]) == hs->members->me)
             claims_want_map(hs->ownership_part);
     }
     release(hs, in);
@@ -130,12 +130,12 @@ void incoming__orphan(struct handoffs *hs, struct incoming *in)
         incoming__move(in, INCOMING_ORPHAN);
     hs->ownership->orphans |= whole;
     hs->totals.dropped += !whole;
-    for (uint32_t k = 0; whole && k < in->pids_n; k++) {
-        hs->ownership->entries[in->pids[k]].coming = false;
-        ownership_want(hs->ownership, in->pids[k]);
+    for (uint32_t k = 0; whole && k < in->partition_ids_n; k++) {
+        hs->ownership->entries[in->partition_ids[k]].coming = false;
+        ownership_want(hs->ownership, in->partition_ids[k]);
     }
     if (whole)
-        note_orphans(hs, in->pids, in->pids_n);
+        note_orphans(hs, in->partition_ids, in->partition_ids_n);
     else
         incoming__forget(hs, in);
 }
@@ -151,11 +151,11 @@ void incoming_lost_giver(struct handoffs *hs, uint32_t node, uint64_t generation
 
 /* begin_batch has noted the giver's epoch. A higher one, of another node, says that the giver has
  * lost the partition. */
-void incoming_owner_heard(struct handoffs *hs, uint32_t pid, uint32_t node)
+void incoming_owner_heard(struct handoffs *hs, uint32_t partition_id, uint32_t node)
 {
-    for (uint32_t i = 0; i < INCOMING_MAX && hs->ownership->entries[pid].coming; i++) {
+    for (uint32_t i = 0; i < INCOMING_MAX && hs->ownership->entries[partition_id].coming; i++) {
         struct incoming *in = &hs->in[i];
-        if (in->node == NODE_NONE || in->node == node || !incoming__has(in, pid))
+        if (in->node == NODE_NONE || in->node == node || !incoming__has(in, partition_id))
             continue;
         if (incoming__is_whole(in))
             claims_want_map(hs->ownership_part);
@@ -177,8 +177,8 @@ static void forget_stale(struct handoffs *hs)
 
 static bool has_moved(const struct handoffs *hs, const struct incoming *in)
 {
-    for (uint32_t i = 0; i < in->pids_n; i++) {
-        if (hs->ownership->entries[in->pids[i]].node == hs->members->me)
+    for (uint32_t i = 0; i < in->partition_ids_n; i++) {
+        if (hs->ownership->entries[in->partition_ids[i]].node == hs->members->me)
             return true;
     }
     return false;
@@ -237,7 +237,7 @@ void incoming_claim_unsure(struct handoffs *hs)
         if (in->phase != INCOMING_ORPHAN || in->moved || in->unsure)
             continue;
         in->unsure = true;
-        note_orphans(hs, in->pids, in->pids_n);
+        note_orphans(hs, in->partition_ids, in->partition_ids_n);
     }
 }
 
@@ -250,28 +250,29 @@ void incoming__tick(struct handoffs *hs)
     for (uint32_t i = 0; i < INCOMING_MAX && orphans; i++) {
         const struct incoming *in = &hs->in[i];
         bool open = in->node == NODE_NONE || in->phase != INCOMING_ORPHAN;
-        for (uint32_t k = 0; !open && k < in->pids_n; k++) {
-            uint8_t state = hs->ownership->entries[in->pids[k]].state;
+        for (uint32_t k = 0; !open && k < in->partition_ids_n; k++) {
+            uint8_t state = hs->ownership->entries[in->partition_ids[k]].state;
             open = state == OWNERSHIP_WANTED || state == OWNERSHIP_CLAIMING;
         }
         if (open) {
             hs->ownership->orphans |= in->node != NODE_NONE && in->phase == INCOMING_ORPHAN;
             continue;
         }
-        for (uint32_t k = 0; k < in->pids_n; k++) {
-            const struct ownership_entry *e = &hs->ownership->entries[in->pids[k]];
+        for (uint32_t k = 0; k < in->partition_ids_n; k++) {
+            const struct ownership_entry *e = &hs->ownership->entries[in->partition_ids[k]];
             if (e->state == OWNERSHIP_FOREIGN && !e->coming) /* and it is not on its way again */
-                partition_drop(hs->entities, in->pids[k], false);
+                partition_drop(hs->entities, in->partition_ids[k], false);
         }
         release(hs, &hs->in[i]);
     }
 }
 
-struct incoming *incoming__bringing(struct handoffs *hs, uint32_t pid)
+struct incoming *incoming__bringing(struct handoffs *hs, uint32_t partition_id)
 {
-    for (uint32_t i = 0; i < INCOMING_MAX && hs->ownership->entries[pid].coming; i++) {
+    for (uint32_t i = 0; i < INCOMING_MAX && hs->ownership->entries[partition_id].coming; i++) {
         struct incoming *in = &hs->in[i];
-        if (in->node != NODE_NONE && in->phase != INCOMING_ORPHAN && incoming__has(in, pid))
+        if (in->node != NODE_NONE && in->phase != INCOMING_ORPHAN &&
+            incoming__has(in, partition_id))
             return in;
     }
     return NULL;

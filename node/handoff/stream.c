@@ -62,7 +62,7 @@ static bool list_partitions(struct arena *a, const struct handoff *h, struct par
         return false;
     for (uint32_t i = 0; i < h->moves_n; i++) {
         troupe__peer__partition__init(&all[i]);
-        all[i].pid = h->moves[i].pid;
+        all[i].pid = h->moves[i].partition_id;
         all[i].epoch = h->moves[i].epoch;
         p->take.partitions[p->take.n_partitions++] = &all[i];
     }
@@ -77,8 +77,8 @@ static void list_topics(struct handoffs *hs, const struct handoff *h, struct par
     bool complete = calls_are_delivered(hs->calls);
     p->take.topics = arena_alloc(a, TOPICS_TOLD_MAX * sizeof(Troupe__Peer__Position *));
     for (uint32_t i = 0; i < h->moves_n; i++) {
-        hs->ownership->entries[h->moves[i].pid].going = true;
-        topics_leave(hs->topics, h->moves[i].pid, a, p->take.topics, &p->take.n_topics,
+        hs->ownership->entries[h->moves[i].partition_id].going = true;
+        topics_leave(hs->topics, h->moves[i].partition_id, a, p->take.topics, &p->take.n_topics,
                      p->take.topics == NULL || !complete ? 0 : TOPICS_TOLD_MAX);
     }
 }
@@ -111,7 +111,7 @@ void handoff__stream(struct handoffs *hs, struct handoff *h)
     p.failed = p.entities == NULL || !list_partitions(&a, h, &p);
     list_topics(hs, h, &p, &a);
     for (uint32_t i = 0; i < h->moves_n && !p.failed; i++) {
-        const struct table *t = entities_table(hs->entities, h->moves[i].pid);
+        const struct table *t = entities_table(hs->entities, h->moves[i].partition_id);
         for (uint32_t s = 0; s < table_slots(t) && !p.failed; s++) {
             if (t->slots[s] != NULL)
                 add(hs, h, &p, &a, t->slots[s]);

@@ -89,10 +89,10 @@ static bool drop_soon(struct tables_follow *f, uint64_t number)
 /* ---- notes that are held ---- */
 
 /* Sees to it that the note's entity reads anew. Returns whether nothing is left to wait for. */
-static bool is_heeded(struct entities *es, struct held_note *n, uint32_t pid)
+static bool is_heeded(struct entities *es, struct held_note *n, uint32_t partition_id)
 {
     struct troupe_bytes id = troupe_bytes(n->id, n->id_len);
-    struct entity *e = table_find(&es->partitions[pid], n->hash, n->kind, id);
+    struct entity *e = table_find(&es->partitions[partition_id], n->hash, n->kind, id);
     if (e == NULL) { /* whoever watches it gets its view anew */
         publish__notify(es, n->kind, id, TOPIC_RESET);
         return true;
@@ -115,10 +115,10 @@ static void review(struct entities *es, struct tables_follow *f)
     size_t kept = 0;
     for (size_t i = 0; i < f->held_n; i++) {
         struct held_note *n = &f->held[i];
-        uint32_t pid = name_partition(n->hash, es->self->partition_bits);
-        bool ours = tables_in__stands(es, pid) && !is_older(es, n->since_ns, HELD_MS) &&
-                    partition__stood(es, pid, n->epoch, n->since_ns);
-        if (!ours || (is_heeded(es, n, pid) && drop_soon(f, n->number)))
+        uint32_t partition_id = name_partition(n->hash, es->self->partition_bits);
+        bool ours = tables_in__stands(es, partition_id) && !is_older(es, n->since_ns, HELD_MS) &&
+                    partition__stood(es, partition_id, n->epoch, n->since_ns);
+        if (!ours || (is_heeded(es, n, partition_id) && drop_soon(f, n->number)))
             es->maps->in->kinds[n->kind].notes_n--;
         else if (kept++ != i)
             f->held[kept - 1] = *n;

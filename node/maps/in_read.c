@@ -50,9 +50,9 @@ static void ask(struct entities *es, struct tables_reader *r, uint32_t window)
 
 static void add(struct entities *es, struct tables_reader *r, struct entity *e)
 {
-    uint32_t pid = entity__pid(es, e);
+    uint32_t partition_id = entity__partition_id(es, e);
     struct troupe_bytes id = {NULL, 0};
-    if (tables_in__stands(es, pid))
+    if (tables_in__stands(es, partition_id))
         id = arena_copy(&r->names, troupe_bytes(e->id, e->id_len));
     if (id.data == NULL) {
         if (list_is_empty(&r->paused))
@@ -61,9 +61,9 @@ static void add(struct entities *es, struct tables_reader *r, struct entity *e)
         return;
     }
     entity__await_rows(e, true);
-    r->epochs[r->keys_n] = es->ownership->entries[pid].epoch;
-    r->keys[r->keys_n++] =
-        (struct store_key){.pid = pid, .kind = es->kinds->all[r->kind].name, .id = id};
+    r->epochs[r->keys_n] = es->ownership->entries[partition_id].epoch;
+    r->keys[r->keys_n++] = (struct store_key){
+        .partition_id = partition_id, .kind = es->kinds->all[r->kind].name, .id = id};
 }
 
 static void begin(struct entities *es, struct tables_reader *r)
@@ -129,8 +129,8 @@ void tables_in__flush(struct entities *es)
 static struct entity *take(struct entities *es, struct tables_reader *r)
 {
     const struct store_key *key = &r->keys[r->done_n++];
-    struct entity *e =
-        table_find(&es->partitions[key->pid], name_hash(key->kind, key->id), r->kind, key->id);
+    struct entity *e = table_find(&es->partitions[key->partition_id], name_hash(key->kind, key->id),
+                                  r->kind, key->id);
     if (e == NULL || !e->reading || (e->phase != ENTITY_LOADING) != r->again)
         return NULL;
     entity__await_rows(e, false);
@@ -143,9 +143,9 @@ static struct entity *take(struct entities *es, struct tables_reader *r)
 static void settle(struct entities *es, struct tables_reader *r,
                    const struct store_tables_state *state)
 {
-    uint32_t pid = r->keys[r->done_n].pid;
-    bool stands = tables_in__stands(es, pid) &&
-                  partition__stood(es, pid, r->epochs[r->done_n], r->slot.sent_ns);
+    uint32_t partition_id = r->keys[r->done_n].partition_id;
+    bool stands = tables_in__stands(es, partition_id) &&
+                  partition__stood(es, partition_id, r->epochs[r->done_n], r->slot.sent_ns);
     struct entity *e = take(es, r);
     if (e == NULL)
         return;

@@ -187,7 +187,8 @@ bool tables_in__refuses(struct entities *es, struct entity *e, struct message *m
 
 bool tables_in__guards(const struct entities *es, const struct message *m)
 {
-    const struct entity *e = table_find(&es->partitions[m->pid], m->hash, m->kind, message_id(m));
+    const struct entity *e =
+        table_find(&es->partitions[m->partition_id], m->hash, m->kind, message_id(m));
     if (m->type != MESSAGE_REQUEST || es->kinds->all[m->kind].breaker.tripped)
         return false;
     if (e != NULL && e->table_backed)

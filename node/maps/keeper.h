@@ -84,7 +84,7 @@ struct keepers {
      * the request `why` has fetched the reason from the store. */
     struct list refused;
     struct keeper_flight why;
-    store_pid why_pid;
+    store_partition_id why_partition_id;
     uint64_t taken_n, given_back_n;
 };
 

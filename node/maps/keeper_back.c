@@ -97,13 +97,13 @@ static struct troupe_bytes expected_json(struct troupe_ctx *ctx)
 static bool begin_move(struct entities *es, struct entity *e, struct message *m, bool discard)
 {
     const struct tables_kind *k = &es->maps->in->kinds[e->kind];
-    uint32_t pid = entity__pid(es, e);
+    uint32_t partition_id = entity__partition_id(es, e);
     struct keeper_move *mv = NULL;
     struct troupe_ctx ctx;
     context__open(&ctx, es, e, NULL); /* for its scratch memory */
     struct store_row row = {
-        .key = {.pid = pid, .kind = ctx.kind->name, .id = {e->id, e->id_len}},
-        .epoch = es->ownership->entries[pid].epoch,
+        .key = {.partition_id = partition_id, .kind = ctx.kind->name, .id = {e->id, e->id_len}},
+        .epoch = es->ownership->entries[partition_id].epoch,
         .version = versions__last(es, e) + 1,
         .deleted = true,
         .stored = e->saved > 0,

@@ -89,8 +89,8 @@ static void tell_topic(struct entities *es, const struct keeper_move *mv, enum t
 static void taken(struct entities *es, struct entity *e, const struct keeper_move *mv)
 {
     const struct store_row *row = &mv->row;
-    bool stands = tables_in__stands(es, row->key.pid) &&
-                  partition__stood(es, row->key.pid, row->epoch, mv->made_ns);
+    bool stands = tables_in__stands(es, row->key.partition_id) &&
+                  partition__stood(es, row->key.partition_id, row->epoch, mv->made_ns);
     es->maps->keepers->taken_n++;
     tables_in__forget_tombstone(e);
     if (!stands || !is_wanted(e, mv)) {

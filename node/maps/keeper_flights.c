@@ -129,11 +129,12 @@ static bool is_in_doubt(const struct entities *es, const struct keeper_move *mv)
 
 static void fenced(struct entities *es, struct keeper_move *mv)
 {
-    uint32_t pid = mv->row.key.pid;
+    uint32_t partition_id = mv->row.key.partition_id;
     uint64_t epoch = mv->row.epoch;
     keeper__lost(es, mv);
-    if (ownership_is_held(es->ownership, pid) && es->ownership->entries[pid].epoch == epoch)
-        UPCALL(es->fx->upcalls, fenced, pid, false);
+    if (ownership_is_held(es->ownership, partition_id) &&
+        es->ownership->entries[partition_id].epoch == epoch)
+        UPCALL(es->fx->upcalls, fenced, partition_id, false);
 }
 
 static void copy_reason(char why[REASON_BYTES], struct troupe_bytes text)
@@ -214,11 +215,13 @@ static void done(void *owner, struct store_slot *slot)
 
 static void ask_why(struct entities *es, struct keepers *ks)
 {
-    ks->why_pid = move_at(ks->refused.next)->row.key.pid;
+    ks->why_partition_id = move_at(ks->refused.next)->row.key.partition_id;
     list_splice(&ks->why.moves, &ks->refused);
     arena_reset(&ks->why.slot.arena);
-    ks->why.slot.request.u.behind =
-        (struct store_behind){.pids = &ks->why_pid, .pids_n = 1, .rows_max = 1, .counts = true};
+    ks->why.slot.request.u.behind = (struct store_behind){.partition_ids = &ks->why_partition_id,
+                                                          .partition_ids_n = 1,
+                                                          .rows_max = 1,
+                                                          .counts = true};
     slot_submit(es->fx, &ks->why.slot, STORE_BEHIND);
 }
 

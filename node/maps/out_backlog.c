@@ -32,7 +32,7 @@ struct behind_kind {
 
 struct behind {
     struct store_slot slot;
-    store_pid *pids;
+    store_partition_id *partition_ids;
     uint64_t began_ns;           /* the last look */
     uint64_t next_ns, counts_ns; /* no look before, and none with counts */
     struct behind_kind *kinds;   /* as es->kinds->all; NULL: no map has been in use */
@@ -70,10 +70,10 @@ static void take_counts(struct entities *es, const struct store_behind *answer)
         to->refused_n = from->refused_n;
         to->age_ms = from->age_ms;
         to->conflicts_n = from->conflicts_n;
-        uint32_t pid =
+        uint32_t partition_id =
             name_partition(name_hash(k->name, from->id.len == 0 ? troupe_bytes_of("") : from->id),
                            es->self->partition_bits);
-        if (to->refused_n == 0 || !ownership_is_owned(es->ownership, pid))
+        if (to->refused_n == 0 || !ownership_is_owned(es->ownership, partition_id))
             continue;
         behind__write_refusal(from, to->refusal);
         if (to->told_ns != 0 && now_ns - to->told_ns < TOLD_MS * NS_PER_MS)
@@ -150,16 +150,17 @@ static bool is_valid_name(const struct entities *es, const struct kind *k,
 {
     const char *why;
     return k != NULL && name_check_id(key->id, &why) == 0 &&
-           name_partition(name_hash(key->kind, key->id), es->self->partition_bits) == key->pid;
+           name_partition(name_hash(key->kind, key->id), es->self->partition_bits) ==
+               key->partition_id;
 }
 
 /* Returns the entity if this node owns it and has it in memory, else NULL. */
 static struct entity *find_entity(struct entities *es, const struct store_key *key)
 {
     const struct kind *k = kinds_named(es->kinds, key->kind);
-    if (!ownership_is_owned(es->ownership, key->pid) || !is_valid_name(es, k, key))
+    if (!ownership_is_owned(es->ownership, key->partition_id) || !is_valid_name(es, k, key))
         return NULL;
-    return table_find(&es->partitions[key->pid], name_hash(key->kind, key->id),
+    return table_find(&es->partitions[key->partition_id], name_hash(key->kind, key->id),
                       (uint8_t)(k - es->kinds->all), key->id);
 }
 
@@ -168,7 +169,7 @@ static bool prepare(struct entities *es, struct arena *arena, struct store_row *
 {
     const struct store_key *key = &row->key;
     const struct kind *k = kinds_named(es->kinds, key->kind);
-    if (!ownership_is_owned(es->ownership, key->pid) || map_fit__is_awaited(es))
+    if (!ownership_is_owned(es->ownership, key->partition_id) || map_fit__is_awaited(es))
         return false;
     bool named = is_valid_name(es, k, key);
     struct entity *e = find_entity(es, key);
@@ -275,9 +276,9 @@ void behind__tick(struct entities *es)
     if (b->kinds == NULL)
         b->kinds = calloc(es->kinds->max + 1, sizeof *b->kinds);
     size_t n = 0;
-    for (uint32_t pid = 0; pid < es->self->config.partitions; pid++) {
-        if (ownership_is_owned(es->ownership, pid))
-            b->pids[n++] = pid;
+    for (uint32_t partition_id = 0; partition_id < es->self->config.partitions; partition_id++) {
+        if (ownership_is_owned(es->ownership, partition_id))
+            b->partition_ids[n++] = partition_id;
     }
     if (b->kinds == NULL || n == 0) {
         if (b->kinds != NULL) /* owners tell what is behind */
@@ -286,8 +287,10 @@ void behind__tick(struct entities *es)
         return;
     }
     arena_reset(&b->slot.arena);
-    b->slot.request.u.behind = (struct store_behind){
-        .pids = b->pids, .pids_n = n, .rows_max = PAGE_ROWS, .counts = now_ns >= b->counts_ns};
+    b->slot.request.u.behind = (struct store_behind){.partition_ids = b->partition_ids,
+                                                     .partition_ids_n = n,
+                                                     .rows_max = PAGE_ROWS,
+                                                     .counts = now_ns >= b->counts_ns};
     slot_submit(es->fx, &b->slot, STORE_BEHIND);
 }
 
@@ -302,8 +305,9 @@ int behind__init(struct entities *es)
     if (b == NULL)
         return TROUPE_ENOMEM;
     slot_init(&b->slot, done, es);
-    b->pids = arena_alloc(es->self->arena, es->self->config.partitions * sizeof *b->pids);
-    return b->pids == NULL ? TROUPE_ENOMEM : 0;
+    b->partition_ids =
+        arena_alloc(es->self->arena, es->self->config.partitions * sizeof *b->partition_ids);
+    return b->partition_ids == NULL ? TROUPE_ENOMEM : 0;
 }
 
 void behind__close(struct entities *es)

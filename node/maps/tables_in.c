@@ -145,7 +145,7 @@ static void start(struct entities *es, struct entity *e, const struct troupe_byt
 bool tables_in__start_judge(struct entities *es, struct entity *e, struct message *m)
 {
     if (!tables_in__has_failed(es, e) || !import__only_judges(m) || !e->extra->damaged ||
-        !tables_in__stands(es, m->pid))
+        !tables_in__stands(es, m->partition_id))
         return false;
     if (!mailbox__push(es, e, m))
         return true;
@@ -269,7 +269,7 @@ void tables_in__arrived(struct entities *es, struct entity *e, struct troupe_byt
 /* Nothing is lost if such an entity stops, so it need not wait for the tables' answer. */
 static bool may_go_at_once(const struct entities *es, const struct entity *e)
 {
-    if (!tables_in__stands(es, entity__pid(es, e)))
+    if (!tables_in__stands(es, entity__partition_id(es, e)))
         return false;
     if (e->table_backed)
         return es->kinds->all[e->kind].map == 0;
@@ -280,8 +280,8 @@ void tables_in__reread_all(struct entities *es, uint8_t kind)
 {
     struct list going;
     list_init(&going);
-    for (uint32_t pid = 0; pid < es->self->config.partitions; pid++) {
-        const struct table *t = &es->partitions[pid];
+    for (uint32_t partition_id = 0; partition_id < es->self->config.partitions; partition_id++) {
+        const struct table *t = &es->partitions[partition_id];
         for (uint32_t i = 0; i < table_slots(t); i++) {
             struct entity *e = t->slots[i];
             if (e == NULL || e->kind != kind)

@@ -77,10 +77,10 @@ static inline bool tables_in__applies(const struct entities *es, uint8_t kind)
 }
 
 /* Returns whether the partition's entities may receive states from the tables now. */
-static inline bool tables_in__stands(const struct entities *es, uint32_t pid)
+static inline bool tables_in__stands(const struct entities *es, uint32_t partition_id)
 {
     return es->self->phase == RUNTIME_SERVING &&
-           (partition__waits(es, pid) & input_stopped_by[INPUT_ROWS]) == 0;
+           (partition__waits(es, partition_id) & input_stopped_by[INPUT_ROWS]) == 0;
 }
 
 /* Returns whether a table-backed entity now refuses calls because its rows gave no valid state. */

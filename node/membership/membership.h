@@ -368,9 +368,9 @@ void members_outdate_ring(struct members *m);
  * itself. */
 bool members_ring_is_settled(const struct members *m);
 /* Returns which node should own the partition; NODE_NONE: none. */
-uint32_t members_owner(const struct members *m, uint32_t pid);
+uint32_t members_owner(const struct members *m, uint32_t partition_id);
 /* Returns whether this node should own the partition. */
-bool members_is_mine(const struct members *m, uint32_t pid);
+bool members_is_mine(const struct members *m, uint32_t partition_id);
 /* Returns how many partitions this node should own. */
 uint32_t members_share(const struct members *m);
 /* Returns a hash of the ring: two nodes with the same ring have the same one. */

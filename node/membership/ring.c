@@ -90,13 +90,13 @@ uint64_t members_ring_hash(const struct members *m)
     return ring_hash(&m->ring);
 }
 
-uint32_t members_owner(const struct members *m, uint32_t pid)
+uint32_t members_owner(const struct members *m, uint32_t partition_id)
 {
-    uint32_t at = ring_owner(&m->ring, pid);
+    uint32_t at = ring_owner(&m->ring, partition_id);
     return at == RING_NONE ? NODE_NONE : m->ring_node[at];
 }
 
-bool members_is_mine(const struct members *m, uint32_t pid)
+bool members_is_mine(const struct members *m, uint32_t partition_id)
 {
-    return m->self_in_ring != RING_NONE && ring_owner(&m->ring, pid) == m->self_in_ring;
+    return m->self_in_ring != RING_NONE && ring_owner(&m->ring, partition_id) == m->self_in_ring;
 }

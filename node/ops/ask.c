@@ -41,14 +41,14 @@ static bool begin_history(struct ops *ops, struct message *m, struct store_reque
                      "the payload is not a valid HistoryRequest: {\"partition\": 7}");
         return false;
     }
-    uint32_t pid = ((const Troupe__Rpc__HistoryRequest *)(const void *)message)->partition;
-    if (pid >= ops->self->config.partitions) {
+    uint32_t partition_id = ((const Troupe__Rpc__HistoryRequest *)(const void *)message)->partition;
+    if (partition_id >= ops->self->config.partitions) {
         request_fail(ops->calls, m, TROUPE_INVALID_ARGUMENT,
-                     "there is no partition %u: expected 0 to %u", pid,
+                     "there is no partition %u: expected 0 to %u", partition_id,
                      ops->self->config.partitions - 1);
         return false;
     }
-    request->u.history = (struct store_history){.pid = pid};
+    request->u.history = (struct store_history){.partition_id = partition_id};
     return true;
 }
 
@@ -91,7 +91,7 @@ static struct troupe_bytes pack_history(struct ops *ops, const struct store_requ
         all[i].at_ms = c->at_ms;
         out.changes[out.n_changes++] = &all[i];
     }
-    out.partition = h->pid;
+    out.partition = h->partition_id;
     return pack_message(arena, &out.base);
 }
 
@@ -143,11 +143,11 @@ static struct troupe_bytes pack_owners(struct ops *ops, const struct store_reque
     if (!list_nodes(map, arena, &out) || out.owner == NULL || out.epoch == NULL ||
         out.generation == NULL)
         return troupe_bytes(NULL, 0);
-    for (size_t pid = 0; pid < n; pid++) {
-        const struct store_owner *o = &map->owners[pid];
-        out.owner[pid] = o->node < map->nodes_n ? o->node + 1 : 0;
-        out.epoch[pid] = o->epoch;
-        out.generation[pid] = o->generation;
+    for (size_t partition_id = 0; partition_id < n; partition_id++) {
+        const struct store_owner *o = &map->owners[partition_id];
+        out.owner[partition_id] = o->node < map->nodes_n ? o->node + 1 : 0;
+        out.epoch[partition_id] = o->epoch;
+        out.generation[partition_id] = o->generation;
     }
     out.n_owner = out.n_epoch = out.n_generation = n;
     return pack_message(arena, &out.base);

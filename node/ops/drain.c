@@ -118,7 +118,7 @@ static void fill_in(const struct ops *ops, const struct incoming *in,
     const struct node_info *n = members_node(ops->members, in->node);
     out->node = pack_text(n == NULL ? "" : n->name);
     out->phase = pack_text(names[in->phase]);
-    out->partitions = in->pids_n;
+    out->partitions = in->partition_ids_n;
     out->entities = in->entities;
     out->age_ms = (ops->fx->now.mono_ns - in->begun_ns) / NS_PER_MS;
 }
@@ -159,13 +159,15 @@ static bool list_pending(const struct ops *ops, struct arena *arena, Troupe__Rpc
     t->pending = arena_calloc(arena, nodes->n, sizeof(Troupe__Rpc__TransferPending *));
     if (all == NULL || t->pending == NULL)
         return false;
-    for (uint32_t pid = 0; members_is_on(ops->members) && pid < ops->self->config.partitions;
-         pid++) {
-        uint32_t to = members_owner(ops->members, pid);
-        if (to == NODE_NONE || to == ops->members->me || !ownership_is_held(ops->ownership, pid))
+    for (uint32_t partition_id = 0;
+         members_is_on(ops->members) && partition_id < ops->self->config.partitions;
+         partition_id++) {
+        uint32_t to = members_owner(ops->members, partition_id);
+        if (to == NODE_NONE || to == ops->members->me ||
+            !ownership_is_held(ops->ownership, partition_id))
             continue;
         all[to].partitions++;
-        all[to].entities += partition_entities(ops->entities, pid);
+        all[to].entities += partition_entities(ops->entities, partition_id);
     }
     for (uint32_t i = 0; i < nodes->n; i++) {
         uint32_t partitions = all[i].partitions;

@@ -20,7 +20,7 @@ static bool list_losses(const struct hold_losses *losses, uint64_t now_ms, struc
         troupe__rpc__copies_loss__init(&all[i]);
         all[i].owner = pack_text(l->owner);
         all[i].partitions = l->partitions;
-        all[i].first_partition = l->first_pid;
+        all[i].first_partition = l->first_partition_id;
         all[i].at_ms = l->wall_ms;
         all[i].abandoned = l->abandoned;
         out->losses[out->n_losses++] = &all[i];

@@ -16,7 +16,8 @@ static bool read_key(struct ops *ops, struct message *m, struct store_key *key)
     *key = (struct store_key){.kind = troupe_bytes_of(in->kind),
                               .id = troupe_bytes(in->id.data, in->id.len)};
     if (name_check_kind(key->kind, &why) == 0 && name_check_id(key->id, &why) == 0) {
-        key->pid = name_partition(name_hash(key->kind, key->id), ops->self->partition_bits);
+        key->partition_id =
+            name_partition(name_hash(key->kind, key->id), ops->self->partition_bits);
         return true;
     }
     request_fail(ops->calls, m, TROUPE_INVALID_ARGUMENT, "%s: %s", why, example);
@@ -29,16 +30,17 @@ static const char *name_of(const struct ops *ops, uint32_t node)
     return n == NULL ? "" : n->name;
 }
 
-static void fill_owner(const struct ops *ops, uint32_t pid, Troupe__Rpc__Inspect *out)
+static void fill_owner(const struct ops *ops, uint32_t partition_id, Troupe__Rpc__Inspect *out)
 {
-    uint32_t owner = ops__owner_of(ops, pid);
+    uint32_t owner = ops__owner_of(ops, partition_id);
     const struct node_info *n = members_node(ops->members, owner);
-    out->partition = pid;
+    out->partition = partition_id;
     out->owner = pack_text(name_of(ops, owner));
     out->owner_address = pack_text(n == NULL ? "" : n->address);
-    out->epoch = (double)ops->ownership->entries[pid].epoch;
-    out->proposed = pack_text(name_of(
-        ops, members_is_on(ops->members) ? members_owner(ops->members, pid) : ops->members->me));
+    out->epoch = (double)ops->ownership->entries[partition_id].epoch;
+    out->proposed = pack_text(name_of(ops, members_is_on(ops->members)
+                                               ? members_owner(ops->members, partition_id)
+                                               : ops->members->me));
 }
 
 static double age_ms(const struct ops *ops, uint64_t since_ns)
@@ -109,7 +111,7 @@ static void answer(struct ops *ops, struct message *m, const struct store_key *k
     }
     out.node = pack_text(ops->self->config.name);
     out.entity = pack_text(entity);
-    fill_owner(ops, key->pid, &out);
+    fill_owner(ops, key->partition_id, &out);
     fill_state(ops, &look, &out);
     if (look.lock_phase != NULL) {
         lock.phase = pack_text(look.lock_phase);

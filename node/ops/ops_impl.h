@@ -132,7 +132,7 @@ struct troupe_bytes ops__ring(struct ops *ops, struct arena *arena);
 void ops__health_conditions(struct ops *ops, const struct runtime_stats *stats,
                             struct health_conditions *list);
 /* Returns who has a partition, as far as we know; NODE_NONE: nobody. */
-uint32_t ops__owner_of(const struct ops *ops, uint32_t pid);
+uint32_t ops__owner_of(const struct ops *ops, uint32_t partition_id);
 /* Partitions without an owner, as far as we know. */
 uint32_t ops__count_unowned(const struct ops *ops);
 

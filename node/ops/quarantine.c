@@ -126,7 +126,7 @@ static bool begin_release(struct ops *ops, struct message *m, struct store_reque
     }
     /* The caller may be gone when the store answers. */
     struct arena *arena = &LIST_ENTRY(request, struct store_slot, request)->arena;
-    key->pid = name_partition(name_hash(key->kind, key->id), ops->self->partition_bits);
+    key->partition_id = name_partition(name_hash(key->kind, key->id), ops->self->partition_bits);
     key->kind = arena_copy(arena, key->kind);
     key->id = arena_copy(arena, key->id);
     if (key->kind.data != NULL && key->id.data != NULL)

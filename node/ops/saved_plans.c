@@ -36,11 +36,12 @@ bool saved_plans_is_position(size_t len)
     return len <= SYSTEM_KEY_BYTES_MAX + 1;
 }
 
-void saved_plans_ask(struct saved_entries *page, store_pid pid, const struct store_row *row,
-                     struct troupe_bytes from, struct store_request *request)
+void saved_plans_ask(struct saved_entries *page, store_partition_id partition_id,
+                     const struct store_row *row, struct troupe_bytes from,
+                     struct store_request *request)
 {
     *page = (struct saved_entries){.row = row,
-                                   .range = {.pid = pid,
+                                   .range = {.partition_id = partition_id,
                                              .number = number_of(row),
                                              .from = from.len == 0 ? troupe_bytes("", 0) : from,
                                              .to = ENTRY_KEYS_END,

@@ -17,8 +17,9 @@ struct saved_entries {
 struct plans_summary saved_plans_summary(const struct store_row *row);
 /* Makes the request a query for STORE_ENTRIES, for a row that has a summary. `from` is empty for
  * the first page. All arguments must outlive the query. */
-void saved_plans_ask(struct saved_entries *page, store_pid pid, const struct store_row *row,
-                     struct troupe_bytes from, struct store_request *request);
+void saved_plans_ask(struct saved_entries *page, store_partition_id partition_id,
+                     const struct store_row *row, struct troupe_bytes from,
+                     struct store_request *request);
 /* Returns whether a client's `from` has a valid length. */
 bool saved_plans_is_position(size_t len);
 /* Sets *p to the plans in the row, or to those of the page if that is of this row. The caller frees

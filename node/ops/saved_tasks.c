@@ -52,7 +52,7 @@ static struct page *open_page(struct ops *ops, struct message *m, struct store_r
 
 static struct store_key cursor_of(const Troupe__Rpc__SavedTasksRequest *at)
 {
-    return (struct store_key){.pid = at->partition,
+    return (struct store_key){.partition_id = at->partition,
                               .kind = troupe_bytes_of(at->after_kind),
                               .id = troupe_bytes(at->after_id.data, at->after_id.len)};
 }
@@ -76,16 +76,16 @@ static bool begin_due(struct ops *ops, struct message *m, struct store_request *
         return false;
     uint32_t left = ops->self->config.partitions - page->at.partition;
     uint32_t n = left < PAGE_PARTITIONS ? left : PAGE_PARTITIONS;
-    store_pid *pids = arena_calloc(arena_of(request), n, sizeof *pids);
-    if (pids == NULL) {
+    store_partition_id *partition_ids = arena_calloc(arena_of(request), n, sizeof *partition_ids);
+    if (partition_ids == NULL) {
         request_finish_packed(ops->calls, m, troupe_bytes(NULL, 0));
         return false;
     }
     for (uint32_t i = 0; i < n; i++)
-        pids[i] = page->at.partition + i;
+        partition_ids[i] = page->at.partition + i;
     request->u.wakes = (struct store_wakes){
-        .pids = pids,
-        .pids_n = n,
+        .partition_ids = partition_ids,
+        .partition_ids_n = n,
         .until_ms = PLAN_WAKE_NOW,
         .rows_max = PAGE_ROWS,
         .after = {.key = cursor_of(&page->at), .wake = {.due_ms = page->at.after_due_ms}}};
@@ -100,7 +100,7 @@ static bool advance(const struct ops *ops, Troupe__Rpc__SavedTasksRequest *at,
                     const struct store_wake_row *last, struct arena *arena)
 {
     if (last != NULL) {
-        at->partition = last->key.pid;
+        at->partition = last->key.partition_id;
         at->after_kind = pack_text((const char *)arena_copy(arena, last->key.kind).data);
         at->after_id = pack_binary(last->key.id);
         at->after_due_ms = at->after_parked ? last->wake.due_ms : 0;
@@ -168,7 +168,7 @@ static bool begin_entries(struct ops *ops, struct message *m, struct store_reque
     while (page->rows_n < page->load.keys_n) {
         size_t i = page->rows_n++;
         if (page->load.found[i] && saved_plans_summary(&page->load.rows[i]).tasks_n > 0) {
-            saved_plans_ask(&page->entries, page->keys[i].pid, &page->load.rows[i],
+            saved_plans_ask(&page->entries, page->keys[i].partition_id, &page->load.rows[i],
                             troupe_bytes(page->at.from_entry.data, page->at.from_entry.len),
                             request);
             return true;

@@ -97,30 +97,32 @@ static void fill_member(const struct ops *ops, uint32_t node, Troupe__Rpc__Membe
 }
 
 /* Returns who has a partition, as far as this node knows; NODE_NONE: nobody. */
-uint32_t ops__owner_of(const struct ops *ops, uint32_t pid)
+uint32_t ops__owner_of(const struct ops *ops, uint32_t partition_id)
 {
     const struct ownership *o = ops->ownership;
-    return ownership_is_held(o, pid) ? ops->members->me : o->entries[pid].node;
+    return ownership_is_held(o, partition_id) ? ops->members->me : o->entries[partition_id].node;
 }
 
-static uint32_t proposed_of(const struct ops *ops, uint32_t pid)
+static uint32_t proposed_of(const struct ops *ops, uint32_t partition_id)
 {
-    return members_is_on(ops->members) ? members_owner(ops->members, pid) : ops->members->me;
+    return members_is_on(ops->members) ? members_owner(ops->members, partition_id)
+                                       : ops->members->me;
 }
 
 uint32_t ops__count_unowned(const struct ops *ops)
 {
     uint32_t n = 0;
-    for (uint32_t pid = 0; pid < ops->self->config.partitions; pid++)
-        n += members_node(ops->members, ops__owner_of(ops, pid)) == NULL;
+    for (uint32_t partition_id = 0; partition_id < ops->self->config.partitions; partition_id++)
+        n += members_node(ops->members, ops__owner_of(ops, partition_id)) == NULL;
     return n;
 }
 
 static void count_partitions(const struct ops *ops, Troupe__Rpc__Member *const *by_node)
 {
     uint32_t nodes_n = ops->members->nodes.n;
-    for (uint32_t pid = 0; pid < ops->self->config.partitions; pid++) {
-        uint32_t owner = ops__owner_of(ops, pid), proposed = proposed_of(ops, pid);
+    for (uint32_t partition_id = 0; partition_id < ops->self->config.partitions; partition_id++) {
+        uint32_t owner = ops__owner_of(ops, partition_id),
+                 proposed = proposed_of(ops, partition_id);
         if (owner < nodes_n && by_node[owner] != NULL)
             by_node[owner]->owned++;
         if (proposed < nodes_n && by_node[proposed] != NULL)
@@ -173,10 +175,10 @@ struct troupe_bytes ops__ring(struct ops *ops, struct arena *arena)
         return troupe_bytes(NULL, 0);
     for (uint32_t i = 0; i < m->nodes.n; i++)
         ring.nodes[ring.n_nodes++] = pack_text(m->nodes.all[i]->name);
-    for (uint32_t pid = 0; pid < n; pid++) {
-        ring.owner[pid] = one_based(ops, ops__owner_of(ops, pid));
-        ring.epoch[pid] = ops->ownership->entries[pid].epoch;
-        ring.proposed[pid] = one_based(ops, proposed_of(ops, pid));
+    for (uint32_t partition_id = 0; partition_id < n; partition_id++) {
+        ring.owner[partition_id] = one_based(ops, ops__owner_of(ops, partition_id));
+        ring.epoch[partition_id] = ops->ownership->entries[partition_id].epoch;
+        ring.proposed[partition_id] = one_based(ops, proposed_of(ops, partition_id));
     }
     ring.n_owner = ring.n_epoch = ring.n_proposed = n;
     ring.ring_hash = members_ring_hash(ops->members);

@@ -10,15 +10,15 @@ enum {
 
 static void send_claim(struct ownership_part *st)
 {
-    size_t limit = st->claim_limit != 0 ? st->claim_limit : CLAIM_PIDS_MAX;
-    size_t pids_n = ownership_ask(st->ownership, st->claim_pids, limit);
-    bool impatient = awaited__pick_overdue(st, st->claim_pids, &pids_n);
+    size_t limit = st->claim_limit != 0 ? st->claim_limit : CLAIM_PARTITION_IDS_MAX;
+    size_t partition_ids_n = ownership_ask(st->ownership, st->claim_partition_ids, limit);
+    bool impatient = awaited__pick_overdue(st, st->claim_partition_ids, &partition_ids_n);
     arena_reset(&st->claim.arena);
     st->claim.request.u.claim = (struct store_claim){
         .name = st->self->config.name,
         .generation = st->self->generation,
-        .pids = st->claim_pids,
-        .pids_n = pids_n,
+        .partition_ids = st->claim_partition_ids,
+        .partition_ids_n = partition_ids_n,
         .impatient = impatient,
     };
     slot_submit(st->fx, &st->claim, STORE_CLAIM);
@@ -34,50 +34,51 @@ void claims_won_one(struct ownership_part *st)
  * change of owner raises the epoch, so none lies between two consecutive epochs. */
 bool claims__had_other_owner(const struct ownership_part *st, const struct store_claimed *c)
 {
-    uint64_t kept = st->ownership->entries[c->pid].kept;
+    uint64_t kept = st->ownership->entries[c->partition_id].kept;
     return c->epoch_prev > kept && c->epoch != kept + 1;
 }
 
 static void won(struct ownership_part *st, const struct store_claimed *claimed)
 {
-    uint32_t pid = claimed->pid;
+    uint32_t partition_id = claimed->partition_id;
     /* The partition was ours already: a node has moved it to us, and could not tell us so. What
      * that node has sent is right. */
-    bool found =
-        claimed->epoch == claimed->epoch_prev && st->ownership->entries[pid].orphan == ORPHAN_SURE;
+    bool found = claimed->epoch == claimed->epoch_prev &&
+                 st->ownership->entries[partition_id].orphan == ORPHAN_SURE;
     if (!found && claims__had_other_owner(st, claimed)) {
-        partition_drop(st->entities, pid, false); /* somebody else may have written */
-        entities_warm(st->entities, pid);
+        partition_drop(st->entities, partition_id, false); /* somebody else may have written */
+        entities_warm(st->entities, partition_id);
     }
     st->epoch_top = claimed->epoch > st->epoch_top ? claimed->epoch : st->epoch_top;
     claims_won_one(st);
-    review__confirm(st, pid, st->claim.sent_ns);
-    ownership_win(st->ownership, pid, claimed->epoch);
-    owner_gossip_tell(st, pid);
-    partition_resume(st->entities, pid);
+    review__confirm(st, partition_id, st->claim.sent_ns);
+    ownership_win(st->ownership, partition_id, claimed->epoch);
+    owner_gossip_tell(st, partition_id);
+    partition_resume(st->entities, partition_id);
 }
 
 /* Learns the partition's owner from the claim's answer, or from the map if `owner` is NULL. */
-static void missed(struct ownership_part *st, uint32_t pid, const struct store_missed *owner)
+static void missed(struct ownership_part *st, uint32_t partition_id,
+                   const struct store_missed *owner)
 {
-    partition_drop(st->entities, pid, false);
-    ownership_miss(st->ownership, pid);
-    ownership_forget(st->ownership, pid);
+    partition_drop(st->entities, partition_id, false);
+    ownership_miss(st->ownership, partition_id);
+    ownership_forget(st->ownership, partition_id);
     if (owner != NULL && map__learn_missed(st, owner, st->claim.sent_ns))
         return;
     st->want_map |= members_is_on(st->members) ||
-                    members_node(st->members, st->ownership->entries[pid].node) == NULL;
+                    members_node(st->members, st->ownership->entries[partition_id].node) == NULL;
 }
 
 /* Nobody has had the partition since this node's earlier run, if that was its owner: what is in
  * memory of it may stay right. What a giver has sent is void, as that transfer has not happened. */
 static void put_off(struct ownership_part *st, const struct store_awaited *awaited)
 {
-    const struct ownership_entry *e = &st->ownership->entries[awaited->pid];
+    const struct ownership_entry *e = &st->ownership->entries[awaited->partition_id];
     if (!awaited__note(st, awaited) || e->orphan != ORPHAN_NONE)
-        missed(st, awaited->pid, NULL);
+        missed(st, awaited->partition_id, NULL);
     else
-        ownership_miss(st->ownership, awaited->pid);
+        ownership_miss(st->ownership, awaited->partition_id);
 }
 
 static void claim_applied(struct ownership_part *st)
@@ -85,19 +86,19 @@ static void claim_applied(struct ownership_part *st)
     const struct store_claim *claim = &st->claim.request.u.claim;
     size_t at = 0, waits = 0, misses = 0;
     awaited__tell_losses(st, claim);
-    for (size_t i = 0; i < claim->pids_n; i++) {
-        uint32_t pid = claim->pids[i];
-        if (waits < claim->awaited_n && claim->awaited[waits].pid == pid) {
+    for (size_t i = 0; i < claim->partition_ids_n; i++) {
+        uint32_t partition_id = claim->partition_ids[i];
+        if (waits < claim->awaited_n && claim->awaited[waits].partition_id == partition_id) {
             put_off(st, &claim->awaited[waits++]);
             continue;
         }
-        awaited__end(st, pid);
-        if (at < claim->claimed_n && claim->claimed[at].pid == pid)
+        awaited__end(st, partition_id);
+        if (at < claim->claimed_n && claim->claimed[at].partition_id == partition_id)
             won(st, &claim->claimed[at++]);
-        else if (misses < claim->missed_n && claim->missed[misses].pid == pid)
-            missed(st, pid, &claim->missed[misses++]);
+        else if (misses < claim->missed_n && claim->missed[misses].partition_id == partition_id)
+            missed(st, partition_id, &claim->missed[misses++]);
         else
-            missed(st, pid, NULL);
+            missed(st, partition_id, NULL);
     }
     INVARIANT(at == claim->claimed_n && waits == claim->awaited_n);
     if (at == 0 && waits == 0)
@@ -112,7 +113,7 @@ void claims__hear(struct ownership_part *st)
     const struct store_claim *claim = &st->claim.request.u.claim;
     for (size_t i = 0; i < claim->claimed_n; i++) {
         const struct store_claimed *c = &claim->claimed[i];
-        struct ownership_entry *e = &st->ownership->entries[c->pid];
+        struct ownership_entry *e = &st->ownership->entries[c->partition_id];
         if (e->kept != 0 && !claims__had_other_owner(st, c))
             e->kept = c->epoch;
     }
@@ -122,8 +123,9 @@ void claims__hear(struct ownership_part *st)
  * the blocked one fails alone and is passed. */
 static void narrow(struct ownership_part *st, const struct store_claim *failed)
 {
-    st->claim_limit = (failed->pids_n + 1) / 2;
-    ownership_ask_from(st->ownership, failed->pids[0] + (failed->pids_n == 1 ? 1u : 0u));
+    st->claim_limit = (failed->partition_ids_n + 1) / 2;
+    ownership_ask_from(st->ownership,
+                       failed->partition_ids[0] + (failed->partition_ids_n == 1 ? 1u : 0u));
 }
 
 /* Doubles the limit after a success, so that claims are soon large again after an outage. The first
@@ -132,7 +134,7 @@ static void widen(struct ownership_part *st)
 {
     if (st->claim.failures == 0)
         st->claim_limit *= 2;
-    if (st->claim_limit >= CLAIM_PIDS_MAX || st->ownership->in[OWNERSHIP_WANTED] == 0)
+    if (st->claim_limit >= CLAIM_PARTITION_IDS_MAX || st->ownership->in[OWNERSHIP_WANTED] == 0)
         st->claim_limit = 0;
 }
 
@@ -153,8 +155,8 @@ void claims__done(void *owner, struct store_slot *slot)
         claims__hear(st);
     if (request->error == 0 || request->error == TROUPE_EOUTCOME)
         UPCALL(st->fx->upcalls, claim_unsure);
-    for (size_t i = 0; i < request->u.claim.pids_n; i++)
-        ownership_retry(st->ownership, request->u.claim.pids[i]);
+    for (size_t i = 0; i < request->u.claim.partition_ids_n; i++)
+        ownership_retry(st->ownership, request->u.claim.partition_ids[i]);
     if (request->error != 0 && request->error != TROUPE_EFENCED)
         narrow(st, &request->u.claim);
     if (kinds_lacks(st->kinds)) /* the node may have learned that during the claim */
@@ -236,9 +238,9 @@ void claims_tick(struct ownership_part *st)
 
 void claims_stop(struct ownership_part *st)
 {
-    for (uint32_t pid = 0; pid < st->self->config.partitions; pid++) {
-        if (st->ownership->entries[pid].orphan == ORPHAN_NONE)
-            ownership_unwant(st->ownership, pid);
+    for (uint32_t partition_id = 0; partition_id < st->self->config.partitions; partition_id++) {
+        if (st->ownership->entries[partition_id].orphan == ORPHAN_NONE)
+            ownership_unwant(st->ownership, partition_id);
     }
 }
 

@@ -75,17 +75,19 @@ static void prepare_change(struct ownership_part *st)
     owner_map_set_audience(&st->owner_map, m->map_known ? members_live(m) : 1, NEWS_MULT);
 }
 
-bool owner_gossip__is_settled(const struct ownership_part *st, uint32_t pid, uint64_t asked_ns)
+bool owner_gossip__is_settled(const struct ownership_part *st, uint32_t partition_id,
+                              uint64_t asked_ns)
 {
-    return owner_map_heard(&st->owner_map, pid) < ticks(asked_ns);
+    return owner_map_heard(&st->owner_map, partition_id) < ticks(asked_ns);
 }
 
-void owner_gossip__correct(struct ownership_part *st, uint32_t pid, const char *name,
+void owner_gossip__correct(struct ownership_part *st, uint32_t partition_id, const char *name,
                            uint64_t epoch, uint64_t asked_ns)
 {
     prepare_change(st);
     if (members_is_on(st->members))
-        owner_map_correct(&st->owner_map, pid, troupe_bytes_of(name), epoch, ticks(asked_ns));
+        owner_map_correct(&st->owner_map, partition_id, troupe_bytes_of(name), epoch,
+                          ticks(asked_ns));
 }
 
 void owner_gossip_doubt(struct ownership_part *st)
@@ -93,41 +95,41 @@ void owner_gossip_doubt(struct ownership_part *st)
     st->owner_map.doubts++;
 }
 
-uint32_t owner_gossip_successor(const struct ownership_part *st, uint32_t pid)
+uint32_t owner_gossip_successor(const struct ownership_part *st, uint32_t partition_id)
 {
-    struct owner owner = owner_map_get(&st->owner_map, pid);
-    bool later = owner.epoch > st->ownership->entries[pid].epoch;
+    struct owner owner = owner_map_get(&st->owner_map, partition_id);
+    bool later = owner.epoch > st->ownership->entries[partition_id].epoch;
     return later && owner.name.len > 0 ? nodes_find(&st->members->nodes, owner.name) : NODE_NONE;
 }
 
-void owner_gossip_tell(struct ownership_part *st, uint32_t pid)
+void owner_gossip_tell(struct ownership_part *st, uint32_t partition_id)
 {
     prepare_change(st);
-    owner_map_hear(&st->owner_map, pid);
-    const struct ownership_entry *e = &st->ownership->entries[pid];
-    bool ours = ownership_is_held(st->ownership, pid);
+    owner_map_hear(&st->owner_map, partition_id);
+    const struct ownership_entry *e = &st->ownership->entries[partition_id];
+    bool ours = ownership_is_held(st->ownership, partition_id);
     const struct node_info *n = members_node(st->members, ours ? st->members->me : e->node);
     if (members_is_on(st->members) && n != NULL && e->epoch > 0)
-        owner_map_set(&st->owner_map, pid, troupe_bytes_of(n->name), e->epoch);
+        owner_map_set(&st->owner_map, partition_id, troupe_bytes_of(n->name), e->epoch);
 }
 
 /* ---- in ---- */
 
 /* Another node says that this one owns the partition: a claim or a transfer may have taken effect
  * long after it was given up. The store tells whether that is true. */
-static bool is_news_to_us(const struct ownership_part *st, uint32_t pid, const struct owner *owner,
-                          uint32_t node)
+static bool is_news_to_us(const struct ownership_part *st, uint32_t partition_id,
+                          const struct owner *owner, uint32_t node)
 {
-    const struct ownership_entry *e = &st->ownership->entries[pid];
-    return node == st->members->me && !ownership_is_held(st->ownership, pid) && !e->coming &&
-           owner->epoch > e->epoch;
+    const struct ownership_entry *e = &st->ownership->entries[partition_id];
+    return node == st->members->me && !ownership_is_held(st->ownership, partition_id) &&
+           !e->coming && owner->epoch > e->epoch;
 }
 
 /* The partition is being handed to us, and another node is said to own it already. What has come is
  * not dropped because of hearsay: the store is asked. */
-static bool is_unsure(struct ownership_part *st, uint32_t pid, const struct owner *owner)
+static bool is_unsure(struct ownership_part *st, uint32_t partition_id, const struct owner *owner)
 {
-    const struct ownership_entry *e = &st->ownership->entries[pid];
+    const struct ownership_entry *e = &st->ownership->entries[partition_id];
     bool unsure = e->coming && owner->epoch > e->epoch;
     if (unsure)
         owner_gossip_doubt(st);
@@ -136,11 +138,12 @@ static bool is_unsure(struct ownership_part *st, uint32_t pid, const struct owne
 
 static void learn(struct ownership_part *st)
 {
-    for (uint32_t pid; (pid = owner_map_next_change(&st->owner_map)) != OWNER_MAP_NONE;) {
-        struct owner owner = owner_map_get(&st->owner_map, pid);
+    for (uint32_t partition_id;
+         (partition_id = owner_map_next_change(&st->owner_map)) != OWNER_MAP_NONE;) {
+        struct owner owner = owner_map_get(&st->owner_map, partition_id);
         /* This node holds the partition: another one has taken it, or the news is wrong. Calls that
          * wait here may go there. */
-        if (ownership_is_held(st->ownership, pid)) {
+        if (ownership_is_held(st->ownership, partition_id)) {
             owner_gossip_doubt(st);
             calls_retry_now(st->calls);
         }
@@ -148,10 +151,11 @@ static void learn(struct ownership_part *st)
         /* The epoch is from before a failover of the store, which may have lost it: only the store
          * knows. */
         bool old = owner.epoch >> OWNERSHIP_EPOCH_BITS < st->self->timeline;
-        if (!old && is_news_to_us(st, pid, &owner, node))
+        if (!old && is_news_to_us(st, partition_id, &owner, node))
             claims_want_map(st);
-        if (old || node == NODE_NONE || node == st->members->me || is_unsure(st, pid, &owner) ||
-            !claims_learn(st, pid, owner.epoch, node, true))
+        if (old || node == NODE_NONE || node == st->members->me ||
+            is_unsure(st, partition_id, &owner) ||
+            !claims_learn(st, partition_id, owner.epoch, node, true))
             continue;
         calls_retry_now(st->calls);
     }

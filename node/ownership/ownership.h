@@ -27,9 +27,10 @@
 #include "node/peers/peers.h"
 #include "peer.pb-c.h"
 
-enum { CLAIM_PIDS_MAX = 1024 }; /* of one claim */
+enum { CLAIM_PARTITION_IDS_MAX = 1024 }; /* of one claim */
 
-_Static_assert((int)CLAIM_PIDS_MAX <= (int)STORE_PIDS_MAX, "a claim fits the store's limit");
+_Static_assert((int)CLAIM_PARTITION_IDS_MAX <= (int)STORE_PARTITION_IDS_MAX,
+               "a claim fits the store's limit");
 
 /* Another run that holds this node's name, while this run waits for the name; see register.c. For
  * all to read. */
@@ -69,8 +70,8 @@ struct ownership_part {
     bool promised_unregistered; /* this run has given a promise in place of its predecessor */
 
     /* Claims. */
-    store_pid claim_pids[CLAIM_PIDS_MAX];
-    size_t claim_limit;       /* partitions per claim after a failure; 0: CLAIM_PIDS_MAX */
+    store_partition_id claim_partition_ids[CLAIM_PARTITION_IDS_MAX];
+    size_t claim_limit;       /* partitions per claim after a failure; 0: CLAIM_PARTITION_IDS_MAX */
     bool claims_begun;        /* the partitions to claim are known */
     uint32_t trusting_sweeps; /* consecutive sweeps that have left a confirmed partition out */
     uint64_t sweep_ns;        /* when to ask again for all that should be ours */
@@ -184,12 +185,13 @@ void claims_owner_gone(struct ownership_part *st, uint32_t node);
 /* Drops the entities of a partition of which the store has refused a write, because another node
  * owns it, or another epoch stands. If a failover of the store may have lost that it is ours, it is
  * claimed anew instead. uncertain: a write before may have been applied. */
-void claims_fenced(struct ownership_part *st, uint32_t pid, bool uncertain);
+void claims_fenced(struct ownership_part *st, uint32_t partition_id, bool uncertain);
 /* Notes that a partition has become ours by a handover. */
 void claims_won_one(struct ownership_part *st);
 
 /* Returns how many partitions that node's crash recovery holds, and the first of them. */
-uint32_t claims_awaiting(const struct ownership_part *st, uint32_t node, uint32_t *first_pid);
+uint32_t claims_awaiting(const struct ownership_part *st, uint32_t node,
+                         uint32_t *first_partition_id);
 /* Claims the partitions that wait for the named node, without its records. Returns how many. */
 uint32_t claims_abandon(struct ownership_part *st, const char *name);
 /* Fills in stats->holds. */
@@ -216,7 +218,7 @@ void ownership_part_end_recheck(struct ownership_part *st);
 
 /* Notes that another node owns the partition since that epoch. hearsay: another node says so, not
  * the store. True: it was news. */
-bool claims_learn(struct ownership_part *st, uint32_t pid, uint64_t epoch, uint32_t node,
+bool claims_learn(struct ownership_part *st, uint32_t partition_id, uint64_t epoch, uint32_t node,
                   bool hearsay);
 
 /* ---- owner gossip ---- */
@@ -229,12 +231,12 @@ void owner_gossip_frame(struct ownership_part *st, struct troupe_bytes frame);
 void owner_gossip_tick(struct ownership_part *st);
 uint64_t owner_gossip_next_ns(const struct ownership_part *st);
 /* Gossips what the ownership has new about the partition. */
-void owner_gossip_tell(struct ownership_part *st, uint32_t pid);
+void owner_gossip_tell(struct ownership_part *st, uint32_t partition_id);
 /* Has the map read before long: what this node knows and what it hears contradict each other. */
 void owner_gossip_doubt(struct ownership_part *st);
 /* Returns who has taken a partition that this node holds as far as it knows, by what other nodes
  * tell. NODE_NONE: nobody says that anybody has. */
-uint32_t owner_gossip_successor(const struct ownership_part *st, uint32_t pid);
+uint32_t owner_gossip_successor(const struct ownership_part *st, uint32_t partition_id);
 /* Returns a hash of what was heard: two nodes that have heard the same have the same one. */
 uint64_t owner_gossip_hash(const struct ownership_part *st);
 
@@ -274,6 +276,6 @@ uint32_t waits_unreachable(const struct ownership_part *st);
 bool waits_has_holder(const struct ownership_part *st);
 uint64_t waits_holder_left_ms(const struct ownership_part *st);
 /* Writes why a call for the partition was not executed. False: nobody is waited for. */
-bool waits_text(const struct ownership_part *st, uint32_t pid, char *text, size_t size);
+bool waits_text(const struct ownership_part *st, uint32_t partition_id, char *text, size_t size);
 
 #endif

@@ -30,16 +30,16 @@ bool claims__had_other_owner(const struct ownership_part *st, const struct store
 /* Notes that a claim has left the partition out. False: out of memory. */
 bool awaited__note(struct ownership_part *st, const struct store_awaited *row);
 /* Notes that the partition does not wait, or not any more. */
-void awaited__end(struct ownership_part *st, uint32_t pid);
+void awaited__end(struct ownership_part *st, uint32_t partition_id);
 /* Gives all holds their full time again: the store has failed a claim. */
 void awaited__begin_anew(struct ownership_part *st);
 /* Wants the partitions again, if that is due. */
 void awaited__tick(struct ownership_part *st);
 /* Returns whether some partitions of a claim have waited long enough. Then only these stay in it,
  * and the others go back to the next claim. */
-bool awaited__pick_overdue(struct ownership_part *st, store_pid *pids, size_t *n);
+bool awaited__pick_overdue(struct ownership_part *st, store_partition_id *partition_ids, size_t *n);
 /* Returns whose crash recovery holds the partition, or NULL. */
-const char *awaited__owner(const struct ownership_part *st, uint32_t pid);
+const char *awaited__owner(const struct ownership_part *st, uint32_t partition_id);
 /* Logs and counts what a claim has won in spite of a hold. Before the claim is applied. */
 void awaited__tell_losses(struct ownership_part *st, const struct store_claim *claim);
 
@@ -48,21 +48,21 @@ void awaited__tell_losses(struct ownership_part *st, const struct store_claim *c
 /* Begins to claim for this run, which has registered: what an earlier run had is claimed anew. */
 void claims__begin(struct ownership_part *st);
 /* Looks at one partition anew, or at all. whatever: claims also those that may not be free. */
-void review__one(struct ownership_part *st, uint32_t pid, bool whatever);
+void review__one(struct ownership_part *st, uint32_t partition_id, bool whatever);
 void review__all(struct ownership_part *st, bool whatever);
 /* Wants the proposed partitions, except those whose owners are confirmed and alive. */
 void review__sweep(struct ownership_part *st);
 /* Notes that the store, asked at asked_ns, has named a running owner of the partition. */
-void review__confirm(struct ownership_part *st, uint32_t pid, uint64_t asked_ns);
+void review__confirm(struct ownership_part *st, uint32_t partition_id, uint64_t asked_ns);
 /* Voids all confirmations, because a run may have ended. */
 void review__doubt_owners(struct ownership_part *st);
 /* Returns whether the store names this node as the owner, and it does not hold the partition. */
-bool review__is_ours_unheld(const struct ownership_part *st, uint32_t pid);
+bool review__is_ours_unheld(const struct ownership_part *st, uint32_t partition_id);
 /* Gives up a partition that may not be ours any more. What is in memory of it stays, and may be
  * right. */
-void claims__let_go(struct ownership_part *st, uint32_t pid);
+void claims__let_go(struct ownership_part *st, uint32_t partition_id);
 /* Gives up a partition as claims__let_go does, and claims it anew if it should be ours. */
-void claims__lost(struct ownership_part *st, uint32_t pid);
+void claims__lost(struct ownership_part *st, uint32_t partition_id);
 /* Doubts what was given away, as the store has failed over. It may have lost handovers, and what
  * the new owners have done since; replies that tell of that do not leave. */
 void claims__doubt_given(struct ownership_part *st);
@@ -86,10 +86,11 @@ bool map__is_wanted(const struct ownership_part *st);
 
 /* Returns whether everything that was heard of the partition was heard before the store was asked,
  * at asked_ns. */
-bool owner_gossip__is_settled(const struct ownership_part *st, uint32_t pid, uint64_t asked_ns);
+bool owner_gossip__is_settled(const struct ownership_part *st, uint32_t partition_id,
+                              uint64_t asked_ns);
 /* Notes what the store says, which was asked at asked_ns, in place of older hearsay. name "": the
  * partition has no owner. */
-void owner_gossip__correct(struct ownership_part *st, uint32_t pid, const char *name,
+void owner_gossip__correct(struct ownership_part *st, uint32_t partition_id, const char *name,
                            uint64_t epoch, uint64_t asked_ns);
 
 /* ---- failover.c ---- */

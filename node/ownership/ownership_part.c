@@ -66,14 +66,14 @@ bool ownership_part_is_rechecking(const struct ownership_part *st)
 void ownership_part_end(struct ownership_part *st)
 {
     lease_lose(st->lease);
-    for (uint32_t pid = 0; pid < st->self->config.partitions; pid++) {
-        awaited__end(st, pid);
-        if (!ownership_is_held(st->ownership, pid))
+    for (uint32_t partition_id = 0; partition_id < st->self->config.partitions; partition_id++) {
+        awaited__end(st, partition_id);
+        if (!ownership_is_held(st->ownership, partition_id))
             continue;
-        claims__let_go(st, pid);
+        claims__let_go(st, partition_id);
         if (st->self->phase == RUNTIME_STOPPING) {
-            partition_drop(st->entities, pid, false);
-            ownership_forget(st->ownership, pid);
+            partition_drop(st->entities, partition_id, false);
+            ownership_forget(st->ownership, partition_id);
         }
     }
     st->claims_begun = st->recheck = false;

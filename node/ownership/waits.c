@@ -33,9 +33,9 @@ bool waits_is_silent(const struct ownership_part *st, uint32_t node)
 uint32_t waits_partitions(const struct ownership_part *st, uint32_t node)
 {
     uint32_t n = 0;
-    for (uint32_t pid = 0; pid < st->self->config.partitions; pid++) {
-        const struct ownership_entry *e = &st->ownership->entries[pid];
-        n += e->node == node && !ownership_is_held(st->ownership, pid);
+    for (uint32_t partition_id = 0; partition_id < st->self->config.partitions; partition_id++) {
+        const struct ownership_entry *e = &st->ownership->entries[partition_id];
+        n += e->node == node && !ownership_is_held(st->ownership, partition_id);
     }
     return n;
 }
@@ -43,9 +43,9 @@ uint32_t waits_partitions(const struct ownership_part *st, uint32_t node)
 uint32_t waits_unreachable(const struct ownership_part *st)
 {
     uint32_t n = 0;
-    for (uint32_t pid = 0; pid < st->self->config.partitions; pid++)
-        n +=
-            !ownership_is_held(st->ownership, pid) && is_away(st, st->ownership->entries[pid].node);
+    for (uint32_t partition_id = 0; partition_id < st->self->config.partitions; partition_id++)
+        n += !ownership_is_held(st->ownership, partition_id) &&
+             is_away(st, st->ownership->entries[partition_id].node);
     return n;
 }
 
@@ -83,10 +83,10 @@ static const char *duration(char text[NUMBER_BYTES], uint64_t ms)
 
 /* ---- telling ---- */
 
-bool waits_text(const struct ownership_part *st, uint32_t pid, char *text, size_t size)
+bool waits_text(const struct ownership_part *st, uint32_t partition_id, char *text, size_t size)
 {
     char time[NUMBER_BYTES];
-    uint32_t node = st->ownership->entries[pid].node;
+    uint32_t node = st->ownership->entries[partition_id].node;
     if (waits_has_holder(st)) {
         snprintf(text, size,
                  "node %s waits for an earlier run of its name, which may be alive "
@@ -96,7 +96,7 @@ bool waits_text(const struct ownership_part *st, uint32_t pid, char *text, size_
                  duration(time, waits_holder_left_ms(st)), st->self->config.name);
         return true;
     }
-    const char *owner = awaited__owner(st, pid);
+    const char *owner = awaited__owner(st, partition_id);
     if (owner != NULL) {
         snprintf(text, size,
                  "node %s has exited, and its crash recovery has yet to write the unsaved changes "
@@ -104,7 +104,7 @@ bool waits_text(const struct ownership_part *st, uint32_t pid, char *text, size_
                  owner);
         return true;
     }
-    if (ownership_is_held(st->ownership, pid) || !waits_is_silent(st, node))
+    if (ownership_is_held(st->ownership, partition_id) || !waits_is_silent(st, node))
         return false;
     const struct node_info *n = members_node(st->members, node);
     snprintf(text, size,

@@ -9,25 +9,25 @@
 
 enum { OVERDUE_MS = 30000 };
 
-_Static_assert((int)LOOK_PIDS_MAX <= (int)STORE_WAKES_MAX &&
+_Static_assert((int)LOOK_PARTITION_IDS_MAX <= (int)STORE_WAKES_MAX &&
                    (int)LOOK_ROWS_MAX <= (int)STORE_WAKES_MAX,
                "a look fits the store's limits");
 
 /* ---- asking ---- */
 
 /* The partition is ours, and its turn has come. */
-static bool is_wanted(struct reminders *rs, store_pid pid)
+static bool is_wanted(struct reminders *rs, store_partition_id partition_id)
 {
-    struct wake_pid *p = &rs->pids[pid];
-    if (!ownership_is_owned(rs->ownership, pid))
+    struct wake_partition *p = &rs->partitions[partition_id];
+    if (!ownership_is_owned(rs->ownership, partition_id))
         return false;
     /* The clock was set back. */
     bool set_back = p->look_ms > rs->fx->now.wall_ms + AHEAD_MS;
-    if (p->epoch != rs->ownership->entries[pid].epoch || set_back) {
+    if (p->epoch != rs->ownership->entries[partition_id].epoch || set_back) {
         free(p->after);
         p->after = NULL;
         p->known_ms = p->look_ms = 0;
-        p->epoch = rs->ownership->entries[pid].epoch;
+        p->epoch = rs->ownership->entries[partition_id].epoch;
     }
     return p->look_ms <= rs->fx->now.wall_ms;
 }
@@ -38,10 +38,10 @@ static void choose(struct reminders *rs)
 {
     uint32_t n = rs->self->config.partitions;
     rs->asked_n = 0;
-    for (; rs->cursor < n && rs->asked_n < LOOK_PIDS_MAX; rs->cursor++) {
+    for (; rs->cursor < n && rs->asked_n < LOOK_PARTITION_IDS_MAX; rs->cursor++) {
         if (!is_wanted(rs, rs->cursor))
             continue;
-        if (rs->pids[rs->cursor].after != NULL && rs->asked_n > 0)
+        if (rs->partitions[rs->cursor].after != NULL && rs->asked_n > 0)
             return;
         rs->asked[rs->asked_n++] = rs->cursor;
     }
@@ -66,12 +66,12 @@ void look__tick(struct reminders *rs)
     choose(rs);
     if (rs->asked_n == 0)
         return;
-    const struct wake *after = rs->pids[rs->asked[0]].after;
+    const struct wake *after = rs->partitions[rs->asked[0]].after;
     uint64_t ahead_ms = rs->later_n < LATER_MAX / 2 ? AHEAD_MS : AHEAD_MS_CROWDED;
     rs->until_ms = rs->fx->now.wall_ms + ahead_ms;
     arena_reset(&rs->look.arena);
-    rs->look.request.u.wakes = (struct store_wakes){.pids = rs->asked,
-                                                    .pids_n = rs->asked_n,
+    rs->look.request.u.wakes = (struct store_wakes){.partition_ids = rs->asked,
+                                                    .partition_ids_n = rs->asked_n,
                                                     .until_ms = rs->until_ms,
                                                     .rows_max = LOOK_ROWS_MAX};
     if (after != NULL)
@@ -93,7 +93,7 @@ uint64_t look__next_ns(const struct reminders *rs)
 static void take_row(struct reminders *rs, const struct store_wake_row *row)
 {
     const char *why;
-    const struct wake_pid *p = &rs->pids[row->key.pid];
+    const struct wake_partition *p = &rs->partitions[row->key.partition_id];
     uint64_t due_ms = row->wake.due_ms;
     bool known = due_ms <= p->known_ms && due_ms + OVERDUE_MS > rs->fx->now.wall_ms;
     if (!known && name_check_kind(row->key.kind, &why) == 0 &&
@@ -102,9 +102,9 @@ static void take_row(struct reminders *rs, const struct store_wake_row *row)
 }
 
 /* The look has told everything of this partition. */
-static void told_all(struct reminders *rs, store_pid pid)
+static void told_all(struct reminders *rs, store_partition_id partition_id)
 {
-    struct wake_pid *p = &rs->pids[pid];
+    struct wake_partition *p = &rs->partitions[partition_id];
     uint64_t now_ms = rs->fx->now.wall_ms;
     free(p->after);
     p->after = NULL;
@@ -116,7 +116,7 @@ static void told_all(struct reminders *rs, store_pid pid)
  * goes on. */
 static void cut_off(struct reminders *rs, const struct store_wake_row *last)
 {
-    struct wake_pid *p = &rs->pids[last->key.pid];
+    struct wake_partition *p = &rs->partitions[last->key.partition_id];
     struct wake *after = wake__new(&last->key, last->wake.due_ms);
     if (after == NULL)
         return; /* it is read again from the beginning */
@@ -126,10 +126,10 @@ static void cut_off(struct reminders *rs, const struct store_wake_row *last)
 }
 
 /* Partitions that were lost meanwhile, or lost and won again, are as if nobody had asked. */
-static bool stands(const struct reminders *rs, store_pid pid)
+static bool stands(const struct reminders *rs, store_partition_id partition_id)
 {
-    return ownership_is_owned(rs->ownership, pid) &&
-           rs->pids[pid].epoch == rs->ownership->entries[pid].epoch;
+    return ownership_is_owned(rs->ownership, partition_id) &&
+           rs->partitions[partition_id].epoch == rs->ownership->entries[partition_id].epoch;
 }
 
 static void looked(void *owner, struct store_slot *slot)
@@ -144,20 +144,21 @@ static void looked(void *owner, struct store_slot *slot)
     slot_worked(slot);
     const struct store_wake_row *last = wakes->more ? &wakes->rows[wakes->rows_n - 1] : NULL;
     for (size_t i = 0; i < wakes->rows_n; i++) {
-        if (wakes->rows[i].key.pid < rs->self->config.partitions &&
-            stands(rs, wakes->rows[i].key.pid))
+        if (wakes->rows[i].key.partition_id < rs->self->config.partitions &&
+            stands(rs, wakes->rows[i].key.partition_id))
             take_row(rs, &wakes->rows[i]);
     }
-    for (uint32_t i = 0; i < rs->asked_n && (last == NULL || rs->asked[i] <= last->key.pid); i++) {
+    for (uint32_t i = 0;
+         i < rs->asked_n && (last == NULL || rs->asked[i] <= last->key.partition_id); i++) {
         if (!stands(rs, rs->asked[i]))
             continue;
-        if (last != NULL && rs->asked[i] == last->key.pid)
+        if (last != NULL && rs->asked[i] == last->key.partition_id)
             cut_off(rs, last);
         else
             told_all(rs, rs->asked[i]);
     }
-    if (last != NULL && last->key.pid < rs->self->config.partitions)
-        rs->cursor = last->key.pid + 1; /* those behind it have not been told of */
+    if (last != NULL && last->key.partition_id < rs->self->config.partitions)
+        rs->cursor = last->key.partition_id + 1; /* those behind it have not been told of */
 }
 
 void look__init(struct reminders *rs)

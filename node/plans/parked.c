@@ -16,18 +16,21 @@ enum { RECOUNT_MS = 15000 };
 static void begin_count(struct reminders *rs)
 {
     rs->parked.partial_n = 0;
-    for (store_pid pid = 0; pid < rs->self->config.partitions; pid++)
-        rs->pids[pid].counting_epoch =
-            ownership_is_owned(rs->ownership, pid) ? rs->ownership->entries[pid].epoch : 0;
+    for (store_partition_id partition_id = 0; partition_id < rs->self->config.partitions;
+         partition_id++)
+        rs->partitions[partition_id].counting_epoch =
+            ownership_is_owned(rs->ownership, partition_id)
+                ? rs->ownership->entries[partition_id].epoch
+                : 0;
 }
 
 static void wake_once(struct reminders *rs, const struct store_key *key)
 {
     const char *why;
-    if (key->pid >= rs->self->config.partitions || name_check_kind(key->kind, &why) != 0 ||
+    if (key->partition_id >= rs->self->config.partitions || name_check_kind(key->kind, &why) != 0 ||
         name_check_id(key->id, &why) != 0)
         return;
-    struct wake_pid *p = &rs->pids[key->pid];
+    struct wake_partition *p = &rs->partitions[key->partition_id];
     if (p->counting_epoch == 0 || p->counting_epoch == p->counted_epoch)
         return;
     if (rs->due_n < DUE_MAX)
@@ -38,9 +41,11 @@ static void wake_once(struct reminders *rs, const struct store_key *key)
 
 static void end_count(struct reminders *rs)
 {
-    for (store_pid pid = 0; pid < rs->self->config.partitions; pid++) {
-        if (rs->pids[pid].counting_epoch != 0)
-            rs->pids[pid].counted_epoch = rs->pids[pid].counting_epoch;
+    for (store_partition_id partition_id = 0; partition_id < rs->self->config.partitions;
+         partition_id++) {
+        if (rs->partitions[partition_id].counting_epoch != 0)
+            rs->partitions[partition_id].counted_epoch =
+                rs->partitions[partition_id].counting_epoch;
     }
 }
 

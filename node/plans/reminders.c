@@ -23,7 +23,7 @@ struct wake *wake__new(const struct store_key *key, uint64_t due_ms)
     list_init(&w->link);
     w->timer.type = TIMER_WAKE;
     w->due_ms = due_ms;
-    w->pid = key->pid;
+    w->partition_id = key->partition_id;
     w->kind_len = (uint8_t)key->kind.len;
     w->id_len = (uint8_t)key->id.len;
     memcpy(w->data, key->kind.data, key->kind.len);
@@ -33,7 +33,7 @@ struct wake *wake__new(const struct store_key *key, uint64_t due_ms)
 
 struct store_key wake__key(const struct wake *w)
 {
-    return (struct store_key){.pid = w->pid,
+    return (struct store_key){.partition_id = w->partition_id,
                               .kind = troupe_bytes(w->data, w->kind_len),
                               .id = troupe_bytes(w->data + w->kind_len, w->id_len)};
 }
@@ -93,7 +93,7 @@ static bool may_wake(const struct reminders *rs)
 static void wake(struct reminders *rs, struct wake *w)
 {
     const struct store_key key = wake__key(w);
-    if (!ownership_is_owned(rs->ownership, w->pid)) {
+    if (!ownership_is_owned(rs->ownership, w->partition_id)) {
         free(w); /* whoever owns it now looks for itself */
         return;
     }
@@ -138,9 +138,10 @@ int reminders_init(struct reminders *rs)
     list_init(&rs->later);
     look__init(rs);
     parked__init(rs);
-    rs->pids = arena_calloc(rs->self->arena, rs->self->config.partitions, sizeof *rs->pids);
-    rs->asked = arena_calloc(rs->self->arena, LOOK_PIDS_MAX, sizeof *rs->asked);
-    return rs->pids == NULL || rs->asked == NULL ? TROUPE_ENOMEM : 0;
+    rs->partitions =
+        arena_calloc(rs->self->arena, rs->self->config.partitions, sizeof *rs->partitions);
+    rs->asked = arena_calloc(rs->self->arena, LOOK_PARTITION_IDS_MAX, sizeof *rs->asked);
+    return rs->partitions == NULL || rs->asked == NULL ? TROUPE_ENOMEM : 0;
 }
 
 static void free_all(struct reminders *rs, struct list *l)
@@ -157,8 +158,9 @@ void reminders_close(struct reminders *rs)
 {
     free_all(rs, &rs->due);
     free_all(rs, &rs->later);
-    for (uint32_t pid = 0; rs->pids != NULL && pid < rs->self->config.partitions; pid++)
-        free(rs->pids[pid].after);
+    for (uint32_t partition_id = 0;
+         rs->partitions != NULL && partition_id < rs->self->config.partitions; partition_id++)
+        free(rs->partitions[partition_id].after);
     arena_close(&rs->look.arena);
     parked__close(rs);
 }

@@ -39,7 +39,7 @@ void reminders_stats(const struct reminders *rs, struct runtime_stats *stats);
 /* ---- the part: all of it is its own ---- */
 
 /* What has been read of a partition. */
-struct wake_pid {
+struct wake_partition {
     uint64_t epoch;     /* at which it was ours; another one: nothing has been read */
     uint64_t known_ms;  /* all rows that were due until then are known; 0: none are */
     uint64_t look_ms;   /* the next look is due then */
@@ -70,12 +70,12 @@ struct reminders {
     struct list later; /* their timers run */
     uint32_t due_n, later_n;
 
-    struct wake_pid *pids; /* one for each partition */
-    uint32_t cursor;       /* the round has come so far */
-    uint64_t round_ns;     /* the next round begins then … */
-    bool cut;              /* … at once, for a look of this one was cut off */
+    struct wake_partition *partitions; /* one for each partition */
+    uint32_t cursor;                   /* the round has come so far */
+    uint64_t round_ns;                 /* the next round begins then … */
+    bool cut;                          /* … at once, for a look of this one was cut off */
     struct store_slot look;
-    store_pid *asked; /* about these the store is asked … */
+    store_partition_id *asked; /* about these the store is asked … */
     uint32_t asked_n;
     uint64_t until_ms; /* … what is due until then */
 

@@ -12,7 +12,7 @@ enum {
     LATER_MAX = 65536,       /* entities that wait for their time */
     DUE_MAX = 4096,          /* that are to be woken now: no look while there are so many */
     ROUND_MS = 1000,         /* from the end of a round to the next one */
-    LOOK_PIDS_MAX = 512,
+    LOOK_PARTITION_IDS_MAX = 512,
     LOOK_ROWS_MAX = 1024,
 };
 
@@ -22,7 +22,7 @@ struct wake {
     struct list link;
     uint64_t due_ms;
     uint64_t refused_ns; /* the first time, by the monotonic clock; 0: it was not */
-    store_pid pid;
+    store_partition_id partition_id;
     uint8_t kind_len, id_len;
     uint8_t data[]; /* kind and id */
 };

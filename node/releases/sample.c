@@ -104,7 +104,7 @@ static void take_list(struct review *review, struct store_slot *slot)
         after = s->keys[s->keys_n - 1];
         s->has_more = true;
     }
-    s->after = (struct store_key){.pid = after.pid};
+    s->after = (struct store_key){.partition_id = after.partition_id};
     if (s->has_more && after.kind.len > 0) {
         s->after.kind = troupe_bytes_of(review->kinds[review->at].name);
         s->after.id = troupe_bytes(memcpy(s->id, after.id.data, after.id.len), after.id.len);
@@ -127,7 +127,7 @@ static void plan_ranges(struct sample *s, const struct store_key *key, struct tr
         *c = (struct sampled_collection){
             .id = key->id, .name = from->name, .is_log = from->next != 0};
         s->ranges[s->ranges_n++] = (struct store_range){
-            .pid = key->pid,
+            .partition_id = key->partition_id,
             .number = from->number,
             .from = c->is_log ? entry_seq_key(from->low, c->from) : troupe_bytes("", 0),
             .limit = RANGE_ENTRIES,

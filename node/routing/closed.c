@@ -35,7 +35,7 @@ static void send_on(struct router *router, struct message *m, struct troupe_byte
     char why[KINDS_WHY_BYTES];
     /* The store's next answer may open the kind's new state version. */
     bool may_open = router->kinds->all[m->kind].paused && kinds_is_out(router->kinds);
-    if (!ownership_is_owned(router->ownership, m->pid))
+    if (!ownership_is_owned(router->ownership, m->partition_id))
         route__elsewhere(router, m, true);
     else if (kinds_may_move(router->kinds) && members_is_on(router->members))
         route__park(router, m);
@@ -76,8 +76,8 @@ static void refuse_unknown(struct router *router, struct message *m, struct trou
         return;
     }
     if (kinds_may_have_somebody(router->kinds) && !forward__has_hopped(m) &&
-        forward__target(router, m->pid) != NODE_NONE) {
-        forward__message(router, m, forward__target(router, m->pid));
+        forward__target(router, m->partition_id) != NODE_NONE) {
+        forward__message(router, m, forward__target(router, m->partition_id));
         return;
     }
     if (kinds_may_have_somebody(router->kinds) ||
@@ -118,7 +118,7 @@ static void route_unknown_method(struct router *router, struct message *m, const
     enum message_hold hold = mixed_judge_unknown(router->kinds, m);
     if (hold == HOLD_NONE)
         route__refuse_method(router, m, k);
-    else if (hold == HOLD_FOR_CODE && !ownership_is_owned(router->ownership, m->pid))
+    else if (hold == HOLD_FOR_CODE && !ownership_is_owned(router->ownership, m->partition_id))
         route__elsewhere(router, m, true);
     else
         mixed_hold(router->kinds, m, hold);
@@ -131,8 +131,8 @@ bool route__closed(struct router *router, struct message *m)
     bool ready = router->self->phase == RUNTIME_SERVING || router->self->phase == RUNTIME_STOPPING;
     bool unsettled = !ready || !kinds_are_known(router->kinds) || (k != NULL && k->opening);
     if (m->type == MESSAGE_REPLY) {
-        bool waits =
-            router->kinds->all[m->kind].paused && ownership_is_owned(router->ownership, m->pid);
+        bool waits = router->kinds->all[m->kind].paused &&
+                     ownership_is_owned(router->ownership, m->partition_id);
         if (waits)
             route__park(router, m);
         return waits;

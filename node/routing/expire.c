@@ -88,7 +88,8 @@ static void expire_call(struct router *router, struct message *m)
     bool owed = m->waiter != NULL && m->waiter->what == KEPT_FOR_ENTITY;
     bool lacks_roles = m->waiter != NULL && m->waiter->what == KEPT_FOR_ROLES;
     bool reloading = m->waiter != NULL && m->waiter->what == KEPT_FOR_RELOAD;
-    bool homeless = parked && m->mailbox_n == NULL && !ownership_is_held(router->ownership, m->pid);
+    bool homeless =
+        parked && m->mailbox_n == NULL && !ownership_is_held(router->ownership, m->partition_id);
     const struct kind *helpless = unserved(router, m);
     const char *coordinator = locks_holder(m);
     char waits[512];
@@ -137,7 +138,7 @@ static void expire_call(struct router *router, struct message *m)
                         "kind %s has no worker on node %s; see the node's log for the "
                         "cause. Retry later",
                         helpless->def->name, router->self->config.name);
-    } else if (parked && waits_text(router->ownership_part, m->pid, waits, sizeof waits)) {
+    } else if (parked && waits_text(router->ownership_part, m->partition_id, waits, sizeof waits)) {
         message_decline(router->calls, m, TROUPE_UNAVAILABLE, "%s", waits);
     } else if (homeless && router->self->phase == RUNTIME_SERVING) {
         fail_homeless(router, m);

@@ -39,9 +39,9 @@ bool forward__can_take(const struct router *router, uint32_t node)
     return n != NULL && node != router->members->me && links_can_serve(n);
 }
 
-uint32_t forward__target(const struct router *router, uint32_t pid)
+uint32_t forward__target(const struct router *router, uint32_t partition_id)
 {
-    const struct ownership_entry *e = &router->ownership->entries[pid];
+    const struct ownership_entry *e = &router->ownership->entries[partition_id];
     const struct node_info *owner = members_node(router->members, e->node);
     /* Over a cut link, the owner cannot report that it has aborted a handoff. */
     bool coming = e->coming && (owner == NULL || !owner->link.cut);
@@ -50,22 +50,22 @@ uint32_t forward__target(const struct router *router, uint32_t pid)
     if (forward__can_take(router, e->node))
         return e->node;
     /* The partition has no owner, or one that is gone: a good guess is who should own it. */
-    uint32_t proposed = members_owner(router->members, pid);
+    uint32_t proposed = members_owner(router->members, partition_id);
     bool guess = owner == NULL || !node_may_own(owner);
     return guess && forward__can_take(router, proposed) ? proposed : NODE_NONE;
 }
 
-uint32_t route_owner(const struct router *router, uint32_t pid)
+uint32_t route_owner(const struct router *router, uint32_t partition_id)
 {
-    return forward__target(router, pid);
+    return forward__target(router, partition_id);
 }
 
 /* By what other nodes tell. */
-static uint32_t successor(const struct router *router, uint32_t pid)
+static uint32_t successor(const struct router *router, uint32_t partition_id)
 {
-    if (!ownership_is_held(router->ownership, pid))
-        return forward__target(router, pid);
-    uint32_t node = owner_gossip_successor(router->ownership_part, pid);
+    if (!ownership_is_held(router->ownership, partition_id))
+        return forward__target(router, partition_id);
+    uint32_t node = owner_gossip_successor(router->ownership_part, partition_id);
     return members_is_on(router->members) && forward__can_take(router, node) ? node : NODE_NONE;
 }
 
@@ -77,7 +77,7 @@ uint32_t forward__target_suspended(struct router *router, const struct message *
     if (router->self->phase != RUNTIME_SUSPENDED || m->type != MESSAGE_REQUEST ||
         method_has(m->method, BUILT_IN_CONTINUES))
         return NODE_NONE;
-    uint32_t node = successor(router, m->pid);
+    uint32_t node = successor(router, m->partition_id);
     if (node == NODE_NONE || health_is_away(router->view))
         return node;
     calls_retry_at(router->calls, router->fx->now.mono_ns + SUSPENDED_RETRY_MS * NS_PER_MS);

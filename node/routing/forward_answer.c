@@ -16,19 +16,20 @@ void forward__retry_later(struct router *router, struct message *m)
 
 /* The other node has said who owns the partition; the epoch tells whether that is news. Whether
  * this node owns it is for the store to say. */
-static void learn_owner(struct router *router, uint32_t pid, const struct rpc_owner *owner)
+static void learn_owner(struct router *router, uint32_t partition_id, const struct rpc_owner *owner)
 {
     if (owner->epoch > OWNER_MAP_EPOCH_MAX)
         return;
     stale_primary_hear_epoch(router->view, owner->epoch);
     uint32_t node = nodes_find(&router->members->nodes, owner->node);
     if (node == router->members->me) {
-        if (!ownership_is_held(router->ownership, pid))
+        if (!ownership_is_held(router->ownership, partition_id))
             owner_gossip_doubt(router->ownership_part);
         return;
     }
-    if (node != NODE_NONE && claims_learn(router->ownership_part, pid, owner->epoch, node, true))
-        owner_gossip_tell(router->ownership_part, pid);
+    if (node != NODE_NONE &&
+        claims_learn(router->ownership_part, partition_id, owner->epoch, node, true))
+        owner_gossip_tell(router->ownership_part, partition_id);
 }
 
 struct rpc_owner *forward__owner(struct router *router, struct message *m, uint32_t node)
@@ -44,7 +45,7 @@ struct rpc_owner *forward__owner(struct router *router, struct message *m, uint3
     owner->node = arena_copy(arena, troupe_bytes_of(n->name));
     owner->address = arena_copy(arena, troupe_bytes_of(n->address));
     owner->cluster_uid = arena_copy(arena, troupe_bytes_of(router->self->cluster_uid));
-    owner->epoch = router->ownership->entries[m->pid].epoch;
+    owner->epoch = router->ownership->entries[m->partition_id].epoch;
     owner->partitions = router->self->config.partitions;
     return owner;
 }
@@ -53,8 +54,9 @@ struct rpc_owner *forward__owner(struct router *router, struct message *m, uint3
  * has moved meanwhile, its new owner. */
 static struct rpc_owner *owner_to_tell(struct router *router, struct message *m, uint32_t answered)
 {
-    const struct ownership_entry *e = &router->ownership->entries[m->pid];
-    if (router->self->phase == RUNTIME_SUSPENDED && ownership_is_held(router->ownership, m->pid))
+    const struct ownership_entry *e = &router->ownership->entries[m->partition_id];
+    if (router->self->phase == RUNTIME_SUSPENDED &&
+        ownership_is_held(router->ownership, m->partition_id))
         return forward__owner(router, m, answered); /* it has taken over from this node */
     if (e->state != OWNERSHIP_FOREIGN)
         return NULL;
@@ -96,7 +98,7 @@ static void answer(struct router *router, const struct forward *f, struct messag
         result->status == TROUPE_OK ? (struct troupe_cause){0} : cause_of(error);
     bool elsewhere = result->status == TROUPE_UNAVAILABLE && result->owner != NULL;
     if (elsewhere) { /* not executed there: the owner is somebody else */
-        learn_owner(router, m->pid, result->owner);
+        learn_owner(router, m->partition_id, result->owner);
         forward__retry_later(router, m);
     } else if (m->type == MESSAGE_CALL && result->owner != NULL && result->owner->later != 0) {
         follow__ask(router, m, result->owner->later);

@@ -59,7 +59,7 @@ void route__park(struct router *router, struct message *m)
 {
     if (has_waited(router, m)) {
         char waits[512];
-        bool silent = waits_text(router->ownership_part, m->pid, waits, sizeof waits);
+        bool silent = waits_text(router->ownership_part, m->partition_id, waits, sizeof waits);
         message_refuse(router->calls, m, TROUPE_UNAVAILABLE, "%s",
                        silent ? waits : "the entity's owner is unreachable");
         return;
@@ -69,15 +69,16 @@ void route__park(struct router *router, struct message *m)
 
 static void refuse_foreign(struct router *router, struct message *m)
 {
-    const struct ownership_entry *entry = &router->ownership->entries[m->pid];
+    const struct ownership_entry *entry = &router->ownership->entries[m->partition_id];
     const struct node_info *node = members_node(router->members, entry->node);
     if (node == NULL) {
         message_refuse(router->calls, m, TROUPE_UNAVAILABLE,
-                       "another node owns partition %u: call that node, or retry later", m->pid);
+                       "another node owns partition %u: call that node, or retry later",
+                       m->partition_id);
         return;
     }
     char waits[512];
-    if (waits_text(router->ownership_part, m->pid, waits, sizeof waits)) {
+    if (waits_text(router->ownership_part, m->partition_id, waits, sizeof waits)) {
         message_decline(router->calls, m, TROUPE_UNAVAILABLE, "%s", waits);
         return;
     }
@@ -88,7 +89,7 @@ static void refuse_foreign(struct router *router, struct message *m)
     if (m->type == MESSAGE_REQUEST && !message_may_have_run(m))
         m->request->reply.results[m->index].owner = forward__owner(router, m, entry->node);
     message_refuse(router->calls, m, TROUPE_UNAVAILABLE,
-                   "partition %u is owned by node %s: call it at %s", m->pid, node->name,
+                   "partition %u is owned by node %s: call it at %s", m->partition_id, node->name,
                    node->address);
 }
 
@@ -117,7 +118,7 @@ static bool refuse_when_isolated(struct router *router, struct message *m)
 static bool is_cast_in_transit(const struct router *router, struct message *m)
 {
     return m->type == MESSAGE_CAST && m->kind != KIND_TOPIC && letter_of(m)->hops > 0 &&
-           forward__target(router, m->pid) != NODE_NONE;
+           forward__target(router, m->partition_id) != NODE_NONE;
 }
 
 /* Letters may still run on what is resident while the node stops; calls may not. But entities that
@@ -144,12 +145,13 @@ void route__elsewhere(struct router *router, struct message *m, bool ready)
         letter_free(letter_of(m));
         return;
     }
-    uint32_t state = router->ownership->entries[m->pid].state;
+    uint32_t state = router->ownership->entries[m->partition_id].state;
     /* An entity may wait for the reply before its partition can move. */
     if (state == OWNERSHIP_FROZEN && m->type == MESSAGE_REPLY &&
         entities_deliver_frozen(router->entities, m))
         return;
-    uint32_t node = ready ? forward__target(router, m->pid) : forward__target_suspended(router, m);
+    uint32_t node =
+        ready ? forward__target(router, m->partition_id) : forward__target_suspended(router, m);
     bool hopped = forward__has_hopped(m);
     if (node != NODE_NONE && !hopped && m->type != MESSAGE_REPLY)
         forward__message(router, m, node);
@@ -163,7 +165,7 @@ void route__elsewhere(struct router *router, struct message *m, bool ready)
 /* Delivers a message for a topic: only events have to be where it lives. */
 static void deliver_topic(struct router *router, struct message *m, bool ready)
 {
-    if (!topics_is_for_owner(m) || topics_may_publish(router->topics, m->pid))
+    if (!topics_is_for_owner(m) || topics_may_publish(router->topics, m->partition_id))
         topics_take(router->topics, m);
     else if (!topics_lose(router->topics, m))
         route__elsewhere(router, m, ready);
@@ -200,7 +202,7 @@ static void deliver(struct router *router, struct message *m)
         return;
     if (!router->kinds->all[m->kind].open && route__closed(router, m))
         return;
-    if (!ready || !ownership_is_owned(router->ownership, m->pid)) {
+    if (!ready || !ownership_is_owned(router->ownership, m->partition_id)) {
         route__elsewhere(router, m, ready);
         return;
     }
@@ -247,7 +249,7 @@ static bool resolve_query(struct router *router, struct message *m, const struct
         call->id.len <= QUERY_ID_BYTES_MAX) {
         m->kind = (uint8_t)router->kinds->max;
         m->hash = name_hash(call->kind, name_for_routing(call->id));
-        m->pid = name_partition(m->hash, router->self->partition_bits);
+        m->partition_id = name_partition(m->hash, router->self->partition_bits);
         return true;
     }
     m->kind = k == NULL ? KIND_NONE : (uint8_t)(k - router->kinds->all);
@@ -301,7 +303,7 @@ static bool resolve(struct router *router, struct message *m)
     m->kind = (uint8_t)(k == NULL ? router->kinds->max : (size_t)(k - router->kinds->all));
     m->method = (uint16_t)method;
     m->hash = name_hash(call->kind, call->id);
-    m->pid = name_partition(m->hash, router->self->partition_bits);
+    m->partition_id = name_partition(m->hash, router->self->partition_bits);
     if (call->sender != 0) {
         m->sent = m->request->from_peer;
     }

@@ -88,7 +88,7 @@ void route_go_on(struct router *router);
 
 /* Returns the node to which a call for another node's partition would go; NODE_NONE: it would wait.
  */
-uint32_t route_owner(const struct router *router, uint32_t pid);
+uint32_t route_owner(const struct router *router, uint32_t partition_id);
 /* Sends the batches that have been filled. Once per collect, so that calls for one node that came
  * together leave together. */
 void forward_flush(struct router *router);

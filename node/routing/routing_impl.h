@@ -82,7 +82,7 @@ struct forward {
 
 /* Returns the node that a message for this partition should go to. NODE_NONE: the partition is this
  * node's, or nobody is known who could take the message. */
-uint32_t forward__target(const struct router *router, uint32_t pid);
+uint32_t forward__target(const struct router *router, uint32_t partition_id);
 /* Returns the node for a message while this one may answer nothing itself, and the store, which
  * could change that, is away: who owns the partition by what other nodes tell. A node that does not
  * own it executes nothing, so it does no harm if that is wrong. NODE_NONE: the message waits, too.

@@ -84,11 +84,11 @@ static bool save_all(struct runtime *rt)
     uint64_t now_ns = rt->fx.now.mono_ns;
     bool overdue = now_ns - rt->isolation.begun_ns >= OUTCALLS_MS * NS_PER_MS;
     bool idle = true;
-    for (uint32_t pid = 0; pid < rt->self.config.partitions; pid++) {
-        if (ownership_is_owned(&rt->ownership, pid))
-            ownership_freeze(&rt->ownership, pid);
-        if (ownership_is_held(&rt->ownership, pid))
-            idle &= partition_rest(&rt->entities, pid, overdue ? now_ns : 0);
+    for (uint32_t partition_id = 0; partition_id < rt->self.config.partitions; partition_id++) {
+        if (ownership_is_owned(&rt->ownership, partition_id))
+            ownership_freeze(&rt->ownership, partition_id);
+        if (ownership_is_held(&rt->ownership, partition_id))
+            idle &= partition_rest(&rt->entities, partition_id, overdue ? now_ns : 0);
     }
     entities_persist_all(&rt->entities);
     if (now_ns - rt->isolation.begun_ns >= IDLE_MS_MAX * NS_PER_MS) {

@@ -16,12 +16,12 @@ enum {
 /* Drops what is left of partitions that have been lost: it cannot be persisted any more. */
 static void drop_lost(struct runtime *rt)
 {
-    for (uint32_t pid = 0; pid < rt->self.config.partitions; pid++) {
-        const struct ownership_entry *e = &rt->ownership.entries[pid];
+    for (uint32_t partition_id = 0; partition_id < rt->self.config.partitions; partition_id++) {
+        const struct ownership_entry *e = &rt->ownership.entries[partition_id];
         if (e->state > OWNERSHIP_WANTED || e->coming || e->orphan != ORPHAN_NONE)
             continue;
-        partition_drop(&rt->entities, pid, false);
-        ownership_forget(&rt->ownership, pid);
+        partition_drop(&rt->entities, partition_id, false);
+        ownership_forget(&rt->ownership, partition_id);
     }
 }
 

@@ -2,10 +2,10 @@
  * concerns. */
 #include "node/runtime/runtime_impl.h"
 
-static void fenced(void *node, uint32_t pid, bool uncertain)
+static void fenced(void *node, uint32_t partition_id, bool uncertain)
 {
     struct runtime *rt = node;
-    claims_fenced(&rt->ownership_part, pid, uncertain);
+    claims_fenced(&rt->ownership_part, partition_id, uncertain);
 }
 
 static void evicted(void *node)
@@ -46,16 +46,16 @@ static void run_gone(void *node, uint32_t who, uint64_t generation)
     incoming_lost_giver(&rt->handoffs, who, generation);
 }
 
-static void owner_heard(void *node, uint32_t pid, uint32_t who)
+static void owner_heard(void *node, uint32_t partition_id, uint32_t who)
 {
     struct runtime *rt = node;
-    incoming_owner_heard(&rt->handoffs, pid, who);
+    incoming_owner_heard(&rt->handoffs, partition_id, who);
 }
 
-static void confirmed(void *node, uint32_t pid)
+static void confirmed(void *node, uint32_t partition_id)
 {
     struct runtime *rt = node;
-    handoff_confirmed(&rt->handoffs, pid);
+    handoff_confirmed(&rt->handoffs, partition_id);
 }
 
 static void claim_unsure(void *node)

@@ -40,7 +40,7 @@ static size_t size_of(const struct task_group *g)
     return sizeof *g + g->id_len;
 }
 
-static uint32_t pid_of(const struct entities *es, const struct task_group *g)
+static uint32_t partition_id_of(const struct entities *es, const struct task_group *g)
 {
     return name_partition(g->by_entity.key, es->self->partition_bits);
 }
@@ -71,7 +71,7 @@ static void make_ticket(struct entities *es, struct task_group *g, uint64_t wake
     }
     g->queue->totals.postponed_n += g->unloaded_n;
     g->left_ns = es->fx->now.mono_ns;
-    g->epoch = es->ownership->entries[pid_of(es, g)].epoch;
+    g->epoch = es->ownership->entries[partition_id_of(es, g)].epoch;
     g->wake_ms = wake_ms;
     g->called_ns = 0;
     es->tasks->tickets_bytes += size_of(g);
@@ -143,7 +143,7 @@ bool tasks__only_waits(const struct entities *es, uint64_t hash, uint8_t kind,
     while (es->tasks->is_used && (g = tasks__next_group(es, hash, kind, id, g)) != NULL) {
         /* The wake time in the store hides later ones, so the entity has to keep its own time. */
         if (g->called_ns != 0 || g->wake_ms <= es->fx->now.wall_ms + PLANNING_STAYS_MS ||
-            !partition__stood(es, pid_of(es, g), g->epoch, g->left_ns))
+            !partition__stood(es, partition_id_of(es, g), g->epoch, g->left_ns))
             return false;
         waits = true;
     }
@@ -153,13 +153,13 @@ bool tasks__only_waits(const struct entities *es, uint64_t hash, uint8_t kind,
 /* Returns false if the queue should no longer wait for the entity. A full node soon makes room. */
 static bool call(struct entities *es, struct task_group *g)
 {
-    const struct store_key key = {.pid = pid_of(es, g),
+    const struct store_key key = {.partition_id = partition_id_of(es, g),
                                   .kind = es->kinds->all[g->kind].name,
                                   .id = troupe_bytes(g->id, g->id_len)};
     if (g->called_ns == 0)
         g->called_ns = es->fx->now.mono_ns;
     return es->fx->now.mono_ns < g->called_ns + CALL_MS * NS_PER_MS &&
-           ownership_is_owned(es->ownership, key.pid) &&
+           ownership_is_owned(es->ownership, key.partition_id) &&
            (entities_wake(es, &key) == ENTITY_AWAKE || evict__is_full(es));
 }
 
@@ -184,8 +184,9 @@ bool tasks__call_tickets(struct task_queue *q, uint32_t n)
     return true;
 }
 
-void tasks__drop_partition(struct entities *es, uint32_t pid)
+void tasks__drop_partition(struct entities *es, uint32_t partition_id)
 {
     int rest = 64 - es->self->partition_bits; /* bits of a hash */
-    tasks__drop_range(es, (uint64_t)pid << rest, (((uint64_t)pid + 1) << rest) - 1);
+    tasks__drop_range(es, (uint64_t)partition_id << rest,
+                      (((uint64_t)partition_id + 1) << rest) - 1);
 }

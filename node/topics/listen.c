@@ -157,7 +157,7 @@ static Troupe__Peer__TopicNews *add_topic(struct answer *a, struct interest *i)
 static bool tell(struct answer *a, struct interest *i)
 {
     struct topic *t = i->topic;
-    bool leaves = t->epoch == 0 || a->ts->ownership->entries[t->pid].going;
+    bool leaves = t->epoch == 0 || a->ts->ownership->entries[t->partition_id].going;
     /* A new follower may not know of the policy yet, and may be asking for a stranger. */
     if (i->sent.epoch == 0 && policy__protects(t))
         i->view = i->view_due = false;

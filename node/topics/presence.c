@@ -18,10 +18,10 @@ static uint64_t earlier(uint64_t a, uint64_t b)
 
 /* Returns the time from which the lists of an owned partition are complete. Under the partition's
  * first owner they always are, because no entity can remember other users. */
-static uint64_t complete_ns(struct topics *ts, uint32_t pid)
+static uint64_t complete_ns(struct topics *ts, uint32_t partition_id)
 {
-    struct tenure *tenure = &ts->presences->tenures[pid];
-    uint64_t epoch = ts->ownership->entries[pid].epoch;
+    struct tenure *tenure = &ts->presences->tenures[partition_id];
+    uint64_t epoch = ts->ownership->entries[partition_id].epoch;
     if (tenure->epoch != epoch) {
         tenure->epoch = epoch;
         tenure->complete_ns = epoch == 1 ? 0 : ts->fx->now.mono_ns + PRESENCE_EXPIRY_MS * NS_PER_MS;
@@ -41,9 +41,9 @@ static bool note_tenures(struct topics *ts)
         list_init(&ts->presences->due);
         list_init(&ts->presences->unreported);
     }
-    for (uint32_t pid = 0; pid < partitions; pid++) {
-        if (ownership_is_held(ts->ownership, pid))
-            complete_ns(ts, pid);
+    for (uint32_t partition_id = 0; partition_id < partitions; partition_id++) {
+        if (ownership_is_held(ts->ownership, partition_id))
+            complete_ns(ts, partition_id);
     }
     return true;
 }
@@ -205,7 +205,7 @@ static uint64_t update_list(struct topics *ts, struct presence *p)
 /* Returns when the list stops being partial, or UINT64_MAX. */
 static uint64_t update_owner(struct topics *ts, struct presence *p)
 {
-    uint64_t end_ns = complete_ns(ts, p->topic->pid);
+    uint64_t end_ns = complete_ns(ts, p->topic->partition_id);
     p->report_ns = UINT64_MAX;
     if (p->epoch != p->topic->epoch && p->users_n > 0)
         presence__outdate(ts, p, WATCHERS_CHANGED);

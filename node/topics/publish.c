@@ -11,10 +11,11 @@
 #include "proto/unpack.h"
 #include "troupe/error.h"
 
-bool topics_may_publish(const struct topics *ts, uint32_t pid)
+bool topics_may_publish(const struct topics *ts, uint32_t partition_id)
 {
-    const struct ownership_entry *e = &ts->ownership->entries[pid];
-    return ts->self->phase == RUNTIME_SERVING && ownership_is_held(ts->ownership, pid) && !e->going;
+    const struct ownership_entry *e = &ts->ownership->entries[partition_id];
+    return ts->self->phase == RUNTIME_SERVING && ownership_is_held(ts->ownership, partition_id) &&
+           !e->going;
 }
 
 bool topics_is_for_owner(const struct message *m)

@@ -34,7 +34,7 @@ static uint32_t max_age_ms(const struct message *m)
 bool topics_read_view(struct topics *ts, struct message *m)
 {
     char name[NAME_ID_BYTES_MAX];
-    uint32_t age_ms = ownership_is_held(ts->ownership, m->pid) ? 0 : max_age_ms(m);
+    uint32_t age_ms = ownership_is_held(ts->ownership, m->partition_id) ? 0 : max_age_ms(m);
     struct troupe_bytes topic = age_ms == 0 ? troupe_bytes(NULL, 0) : topic_of(ts, m, name);
     if (topic.len == 0 || !policy__may_read_copy(ts, m, topic__find(ts, topic, m->hash)))
         return false;

@@ -26,9 +26,9 @@ static bool make_homes(struct topics *ts)
     ts->homes = calloc(partitions, sizeof *ts->homes);
     if (ts->homes == NULL)
         return false;
-    for (uint32_t pid = 0; pid < partitions; pid++) {
-        ts->homes[pid].node = NODE_NONE;
-        list_init(&ts->homes[pid].topics);
+    for (uint32_t partition_id = 0; partition_id < partitions; partition_id++) {
+        ts->homes[partition_id].node = NODE_NONE;
+        list_init(&ts->homes[partition_id].topics);
     }
     return true;
 }
@@ -60,12 +60,12 @@ static bool grow(struct topics *ts)
 /* ---- whose it is ---- */
 
 /* The node that can be asked about the partition; NODE_NONE: this one, or none is known. */
-static uint32_t owner_of(const struct topics *ts, uint32_t pid)
+static uint32_t owner_of(const struct topics *ts, uint32_t partition_id)
 {
-    const struct ownership_entry *e = &ts->ownership->entries[pid];
+    const struct ownership_entry *e = &ts->ownership->entries[partition_id];
     const struct node_info *n = members_node(ts->members, e->node);
-    bool good = members_is_on(ts->members) && !ownership_is_held(ts->ownership, pid) && n != NULL &&
-                e->node != ts->members->me && links_can_serve(n);
+    bool good = members_is_on(ts->members) && !ownership_is_held(ts->ownership, partition_id) &&
+                n != NULL && e->node != ts->members->me && links_can_serve(n);
     return good ? e->node : NODE_NONE;
 }
 
@@ -81,7 +81,7 @@ static void set_epoch(struct topics *ts, struct topic *t, uint64_t epoch)
  */
 static void own(struct topics *ts, struct topic *t, bool expected)
 {
-    struct position start = {ts->ownership->entries[t->pid].epoch, ts->stamp + 1};
+    struct position start = {ts->ownership->entries[t->partition_id].epoch, ts->stamp + 1};
     expected = expected && t->hint.epoch != 0 && t->hint.epoch < start.epoch;
     source__detach(t);
     view__forget(ts, t);
@@ -102,8 +102,8 @@ static void own(struct topics *ts, struct topic *t, bool expected)
 
 static void settle(struct topics *ts, struct topic *t)
 {
-    if (ownership_is_held(ts->ownership, t->pid)) {
-        if (t->epoch != ts->ownership->entries[t->pid].epoch)
+    if (ownership_is_held(ts->ownership, t->partition_id)) {
+        if (t->epoch != ts->ownership->entries[t->partition_id].epoch)
             own(ts, t, false);
         return;
     }
@@ -112,7 +112,7 @@ static void settle(struct topics *ts, struct topic *t)
         interest__wake(t, false); /* other nodes hear that it has moved */
         view__forget(ts, t);
     }
-    uint32_t node = owner_of(ts, t->pid);
+    uint32_t node = owner_of(ts, t->partition_id);
     if (t->source != NULL && t->source->node == node)
         return;
     source__detach(t);
@@ -123,28 +123,28 @@ static void settle(struct topics *ts, struct topic *t)
     view__forget(ts, t);
 }
 
-static void note_home(struct topics *ts, uint32_t pid)
+static void note_home(struct topics *ts, uint32_t partition_id)
 {
-    const struct ownership_entry *e = &ts->ownership->entries[pid];
-    ts->homes[pid].epoch = e->epoch;
-    ts->homes[pid].node = e->node;
-    ts->homes[pid].held = ownership_is_held(ts->ownership, pid);
+    const struct ownership_entry *e = &ts->ownership->entries[partition_id];
+    ts->homes[partition_id].epoch = e->epoch;
+    ts->homes[partition_id].node = e->node;
+    ts->homes[partition_id].held = ownership_is_held(ts->ownership, partition_id);
 }
 
-static void settle_home(struct topics *ts, uint32_t pid)
+static void settle_home(struct topics *ts, uint32_t partition_id)
 {
-    struct topic_home *home = &ts->homes[pid];
-    note_home(ts, pid);
+    struct topic_home *home = &ts->homes[partition_id];
+    note_home(ts, partition_id);
     for (struct list *l = home->topics.next; l != &home->topics; l = l->next)
         settle(ts, LIST_ENTRY(l, struct topic, place));
 }
 
-static bool has_moved(const struct topics *ts, uint32_t pid)
+static bool has_moved(const struct topics *ts, uint32_t partition_id)
 {
-    const struct topic_home *home = &ts->homes[pid];
-    const struct ownership_entry *e = &ts->ownership->entries[pid];
+    const struct topic_home *home = &ts->homes[partition_id];
+    const struct ownership_entry *e = &ts->ownership->entries[partition_id];
     return home->epoch != e->epoch || home->node != e->node ||
-           home->held != ownership_is_held(ts->ownership, pid);
+           home->held != ownership_is_held(ts->ownership, partition_id);
 }
 
 void topic__follow_ownership(struct topics *ts)
@@ -152,9 +152,9 @@ void topic__follow_ownership(struct topics *ts)
     if (ts->changes_n == ts->ownership->changes_n || ts->homes == NULL)
         return;
     ts->changes_n = ts->ownership->changes_n;
-    for (uint32_t pid = 0; pid < ts->self->config.partitions; pid++) {
-        if (!list_is_empty(&ts->homes[pid].topics) && has_moved(ts, pid))
-            settle_home(ts, pid);
+    for (uint32_t partition_id = 0; partition_id < ts->self->config.partitions; partition_id++) {
+        if (!list_is_empty(&ts->homes[partition_id].topics) && has_moved(ts, partition_id))
+            settle_home(ts, partition_id);
     }
 }
 
@@ -165,11 +165,11 @@ void topic__lose_source(struct topics *ts, struct topic *t)
     ts->homeless = true;
 }
 
-void topics_arrive(struct topics *ts, uint32_t pid)
+void topics_arrive(struct topics *ts, uint32_t partition_id)
 {
     if (ts->homes == NULL)
         return;
-    struct list *all = &ts->homes[pid].topics;
+    struct list *all = &ts->homes[partition_id].topics;
     for (struct list *l = all->next; l != all; l = l->next)
         own(ts, LIST_ENTRY(l, struct topic, place), true);
 }
@@ -195,16 +195,16 @@ struct topic *topic__take(struct topics *ts, struct troupe_bytes name)
     for (size_t i = 0; i < sizeof lists / sizeof lists[0]; i++)
         list_init(lists[i]);
     t->hash = hash;
-    t->pid = name_partition(hash, ts->self->partition_bits);
+    t->partition_id = name_partition(hash, ts->self->partition_bits);
     t->len = (uint8_t)name.len;
     memcpy(t->name, name.data, name.len);
     t->has_policy = policy__is_declared(ts, name);
     t->chain = ts->buckets[hash & (ts->buckets_n - 1)];
     ts->buckets[hash & (ts->buckets_n - 1)] = t;
     ts->topics_n++;
-    if (list_is_empty(&ts->homes[t->pid].topics))
-        note_home(ts, t->pid);
-    list_push(&ts->homes[t->pid].topics, &t->place);
+    if (list_is_empty(&ts->homes[t->partition_id].topics))
+        note_home(ts, t->partition_id);
+    list_push(&ts->homes[t->partition_id].topics, &t->place);
     settle(ts, t);
     return t;
 }
@@ -257,9 +257,9 @@ static void sweep(struct topics *ts, struct list *all)
 static void find_homes(struct topics *ts)
 {
     ts->homeless = false;
-    for (uint32_t pid = 0; pid < ts->self->config.partitions; pid++) {
-        if (!list_is_empty(&ts->homes[pid].topics) && !ts->homes[pid].held)
-            settle_home(ts, pid);
+    for (uint32_t partition_id = 0; partition_id < ts->self->config.partitions; partition_id++) {
+        if (!list_is_empty(&ts->homes[partition_id].topics) && !ts->homes[partition_id].held)
+            settle_home(ts, partition_id);
     }
 }
 
@@ -271,7 +271,7 @@ void topic__tick(struct topics *ts)
     if (ts->homeless)
         find_homes(ts);
     for (uint32_t i = 0; i < HOMES_PER_TICK; i++) {
-        sweep(ts, &ts->homes[ts->sweep_pid].topics);
-        ts->sweep_pid = (ts->sweep_pid + 1) % ts->self->config.partitions;
+        sweep(ts, &ts->homes[ts->sweep_partition_id].topics);
+        ts->sweep_partition_id = (ts->sweep_partition_id + 1) % ts->self->config.partitions;
     }
 }

@@ -62,7 +62,7 @@ static void send_to_owner(struct topics *ts, struct message *m)
     m->kind = KIND_TOPIC;
     m->method = TOPIC_PUBLISH;
     m->hash = name_topic_hash(message_id(m));
-    m->pid = name_partition(m->hash, ts->self->partition_bits);
+    m->partition_id = name_partition(m->hash, ts->self->partition_bits);
 }
 
 static struct rpc_error stopping(void)
@@ -208,13 +208,13 @@ void topics_stop(struct topics *ts)
 
 /* The listeners hear that a topic moves before its new owner can have it: so nobody takes what was
  * told here for complete any more. */
-void topics_leave(struct topics *ts, uint32_t pid, struct arena *arena,
+void topics_leave(struct topics *ts, uint32_t partition_id, struct arena *arena,
                   Troupe__Peer__Position **list, size_t *n, size_t max)
 {
     if (ts->homes == NULL)
         return;
     topic__follow_ownership(ts);
-    struct list *all = &ts->homes[pid].topics;
+    struct list *all = &ts->homes[partition_id].topics;
     for (struct list *l = all->next; l != all; l = l->next) {
         struct topic *t = LIST_ENTRY(l, struct topic, place);
         Troupe__Peer__Position *at = *n < max ? arena_alloc(arena, sizeof *at) : NULL;

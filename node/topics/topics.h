@@ -78,7 +78,7 @@ struct topics {
     uint64_t changes_n;       /* the ownership's, when it was last compared with the homes */
     uint64_t tick_ns;
     uint64_t unheard_since_ns, unheard_ns; /* the first and the last tick with an unheard topic */
-    uint32_t sweep_pid;
+    uint32_t sweep_partition_id;
     bool doubts_owners; /* see topics_take_doubt */
     bool homeless;      /* some topic has nobody whom it could be heard from */
     uint64_t stamp;     /* not below the number of any event that this node has counted */
@@ -135,7 +135,7 @@ bool topics_method(struct troupe_bytes method, const ProtobufCMessageDescriptor 
  * on. */
 bool topics_is_for_owner(const struct message *m);
 /* Returns whether this node may give the partition's topics new events just now. */
-bool topics_may_publish(const struct topics *ts, uint32_t pid);
+bool topics_may_publish(const struct topics *ts, uint32_t partition_id);
 /* Drops an event for the topic of the entity that has published it, which may not be published now.
  * It is not to come later, behind newer ones, so whoever watches gets the view. False: the message
  * is another one. */
@@ -173,13 +173,13 @@ void topics_isolate(struct topics *ts);
 
 /* Ends publishing in a partition that is about to go to another node. Adds where its topics stand
  * to the list, which has room for max, if somebody is interested in them. */
-void topics_leave(struct topics *ts, uint32_t pid, struct arena *arena,
+void topics_leave(struct topics *ts, uint32_t partition_id, struct arena *arena,
                   Troupe__Peer__Position **list, size_t *n, size_t max);
 /* Takes the giver's positions of topics (see topics_leave), for partitions that this node may get.
  */
 void topics_expect(struct topics *ts, const Troupe__Peer__Take *take);
 /* Begins publishing in a partition that is ours by that handover, and by nothing else. */
-void topics_arrive(struct topics *ts, uint32_t pid);
+void topics_arrive(struct topics *ts, uint32_t partition_id);
 
 void topics_stats(const struct topics *ts, struct topics_stats *stats);
 

@@ -92,7 +92,7 @@ struct topic {
     uint64_t hash, used_ns;
     uint64_t epoch;   /* ours since this one; 0: it is not ours */
     uint64_t counted; /* events of last.epoch above this number have numbers without a gap */
-    uint32_t pid;
+    uint32_t partition_id;
     uint32_t view_watches_n; /* admitted watches that want changed views */
     bool has_policy;         /* see policy__is_declared */
     bool is_marked;          /* the source has said that the topic is protected */

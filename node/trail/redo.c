@@ -36,18 +36,18 @@ struct redo {
     struct trail_reader reader; /* at its end */
     uint64_t records_n;
     bool left_out;
-    store_pid blamed_pid;
+    store_partition_id blamed_partition_id;
 
     /* There is one rescue for each generation in whose name records are written, the last first. */
     struct rescue *rescue;
     uint64_t generation;       /* of this rescue */
     uint64_t next_generation;  /* 0: this rescue is the last */
-    struct store_owner *owned; /* by pid; generation 0: of another name */
+    struct store_owner *owned; /* by partition; generation 0: of another name */
     size_t owned_n;
-    /* By pid: the epoch from which the last generation has claimed the partition, as far as records
-     * may bear it; 0: none. Those from `traced` on may be TO_TRACE. */
+    /* By partition: the epoch from which the last generation has claimed the partition, as far as
+     * records may bear it; 0: none. Those from `traced` on may be TO_TRACE. */
     uint64_t *epochs_before;
-    store_pid traced;
+    store_partition_id traced;
     struct rescue_partition *partitions; /* of the rescues that are over, ascending */
     size_t partitions_n;
     char why[STORE_ERRMSG_BYTES];
@@ -63,11 +63,12 @@ struct redo {
     size_t asked_n;
     char problem[STORE_ERRMSG_BYTES];
 
-    bool *held;            /* by pid: the partition has a hold for this trail, or is about to */
-    bool has_held;         /* a request for holds was sent */
-    uint64_t stall_ns;     /* when to stop writing and hold; 0: the last save met no obstacle */
+    bool *held;        /* by partition: the partition has a hold for this trail, or is about to */
+    bool has_held;     /* a request for holds was sent */
+    uint64_t stall_ns; /* when to stop writing and hold; 0: the last save met no obstacle */
     uint64_t holds_due_ns; /* of their next renewal */
-    uint32_t *unwritten;   /* with `resumed`, by pid: records that the last rescue did not write */
+    uint32_t
+        *unwritten; /* with `resumed`, by partition: records that the last rescue did not write */
 };
 
 static bool is_blamed(const struct redo *e, const struct record *record)
@@ -81,7 +82,7 @@ static void close_rescue(struct redo *e)
     size_t n = 0;
     const struct rescue_partition *p = e->rescue == NULL ? NULL : rescue_partitions(e->rescue, &n);
     for (size_t i = 0; e->unwritten != NULL && i < n; i++)
-        e->unwritten[p[i].pid] = p[i].rows_n - p[i].written_n;
+        e->unwritten[p[i].partition_id] = p[i].rows_n - p[i].written_n;
     rescue_close(e->rescue);
     e->rescue = NULL;
 }
@@ -102,10 +103,10 @@ static enum redo_outcome begin(struct redo *e)
     while (trail_next(&e->reader, &record, NULL)) {
         if (is_blamed(e, &record)) {
             e->left_out = true;
-            e->blamed_pid = record.pid;
+            e->blamed_partition_id = record.partition_id;
         }
-        e->records_n += record.pid < STORE_PIDS_MAX;
-        e->reader.damaged_n += record.pid >= STORE_PIDS_MAX;
+        e->records_n += record.partition_id < STORE_PARTITION_IDS_MAX;
+        e->reader.damaged_n += record.partition_id >= STORE_PARTITION_IDS_MAX;
     }
     return REDO_PENDING;
 }
@@ -121,7 +122,7 @@ struct redo *redo_open(const struct redo_options *options)
     arena_init(&e->ask.arena, 0, 0);
     arena_init(&e->renew.arena, 0, 0);
     if (options->resumed)
-        e->unwritten = calloc(STORE_PIDS_MAX, sizeof *e->unwritten);
+        e->unwritten = calloc(STORE_PARTITION_IDS_MAX, sizeof *e->unwritten);
     e->outcome = options->resumed && e->unwritten == NULL ? REDO_NO_MEMORY : begin(e);
     return e;
 }
@@ -154,10 +155,10 @@ static bool note_owned(struct redo *e, const struct store_owners *map)
     e->asked = calloc(map->owners_n + 1, sizeof *e->asked);
     e->owned = calloc(map->owners_n + 1, sizeof *e->owned);
     e->owned_n = e->owned == NULL ? 0 : map->owners_n;
-    for (size_t pid = 0; pid < e->owned_n; pid++) {
-        const struct store_owner *o = &map->owners[pid];
+    for (size_t partition_id = 0; partition_id < e->owned_n; partition_id++) {
+        const struct store_owner *o = &map->owners[partition_id];
         if (o->node < map->nodes_n && strcmp(map->nodes[o->node].name, e->options.name) == 0)
-            e->owned[pid] = *o;
+            e->owned[partition_id] = *o;
     }
     return e->owned != NULL && e->held != NULL && e->asked != NULL;
 }
@@ -170,8 +171,8 @@ static void follow_renumbering(struct redo *e, const struct store_owners *map)
     for (size_t i = 0; i < map->nodes_n; i++)
         found |= map->nodes[i].generation == renumbered &&
                  strcmp(map->nodes[i].name, e->options.name) == 0;
-    for (size_t pid = 0; pid < e->owned_n; pid++)
-        found |= e->owned[pid].generation == renumbered;
+    for (size_t partition_id = 0; partition_id < e->owned_n; partition_id++)
+        found |= e->owned[partition_id].generation == renumbered;
     if (!found)
         return;
     e->reader.generation = renumbered;
@@ -183,7 +184,8 @@ static void follow_renumbering(struct redo *e, const struct store_owners *map)
  * claimed since is still the earlier generation's, at the epoch of its records. */
 static uint64_t generation_of(const struct redo *e, const struct record *record)
 {
-    const struct store_owner *o = record->pid < e->owned_n ? &e->owned[record->pid] : NULL;
+    const struct store_owner *o =
+        record->partition_id < e->owned_n ? &e->owned[record->partition_id] : NULL;
     bool earlier = o != NULL && o->generation != 0 && o->generation < e->reader.generation &&
                    o->epoch == record->epoch;
     return earlier ? o->generation : e->reader.generation;
@@ -201,11 +203,12 @@ static bool note_epochs_before(struct redo *e)
     e->traced = 0;
     trail_read(&reader, e->options.trail, e->options.trail_bytes);
     while (e->epochs_before != NULL && !e->options.torn && trail_next(&reader, &record, NULL)) {
-        const struct store_owner *o = record.pid < e->owned_n ? &e->owned[record.pid] : NULL;
+        const struct store_owner *o =
+            record.partition_id < e->owned_n ? &e->owned[record.partition_id] : NULL;
         if (o == NULL || o->generation != e->reader.generation || o->epoch <= record.epoch)
             continue;
         bool jumped = (o->epoch - 1) % (UINT64_C(1) << OWNERSHIP_EPOCH_BITS) == 0;
-        e->epochs_before[record.pid] = jumped ? TO_TRACE : o->epoch - 1;
+        e->epochs_before[record.partition_id] = jumped ? TO_TRACE : o->epoch - 1;
     }
     return e->epochs_before != NULL;
 }
@@ -215,14 +218,17 @@ static bool note_epochs_before(struct redo *e)
  * older than its row then (trail_renew_partition), unless the trail is torn. */
 static uint64_t epoch_of(const struct redo *e, const struct record *record)
 {
-    uint64_t before = record->pid < e->owned_n ? e->epochs_before[record->pid] : 0;
-    return before != 0 && before == record->epoch ? e->owned[record->pid].epoch : record->epoch;
+    uint64_t before =
+        record->partition_id < e->owned_n ? e->epochs_before[record->partition_id] : 0;
+    return before != 0 && before == record->epoch ? e->owned[record->partition_id].epoch
+                                                  : record->epoch;
 }
 
-static bool is_owned(const struct redo *e, store_pid pid, uint64_t epoch)
+static bool is_owned(const struct redo *e, store_partition_id partition_id, uint64_t epoch)
 {
-    return pid < e->owned_n && e->owned[pid].generation != 0 &&
-           e->owned[pid].generation <= e->reader.generation && e->owned[pid].epoch == epoch;
+    return partition_id < e->owned_n && e->owned[partition_id].generation != 0 &&
+           e->owned[partition_id].generation <= e->reader.generation &&
+           e->owned[partition_id].epoch == epoch;
 }
 
 /* Lists the partitions that may have a hold for this trail; the store tells which do. */
@@ -232,8 +238,8 @@ static enum redo_outcome begin_finding_holds(struct redo *e)
     struct record record;
     trail_read(&reader, e->options.trail, e->options.trail_bytes);
     while (trail_next(&reader, &record, NULL)) {
-        if (!is_blamed(e, &record) && is_owned(e, record.pid, epoch_of(e, &record)))
-            e->held[record.pid] = true;
+        if (!is_blamed(e, &record) && is_owned(e, record.partition_id, epoch_of(e, &record)))
+            e->held[record.partition_id] = true;
     }
     e->step = STEP_FIND_HOLDS;
     return REDO_PENDING;
@@ -256,8 +262,8 @@ static enum redo_outcome begin_rescue(struct redo *e, uint64_t generation)
         return REDO_NO_MEMORY;
     trail_read(&reader, e->options.trail, e->options.trail_bytes);
     while (trail_next(&reader, &record, &bytes)) {
-        if (e->options.resumed &&
-            !(is_owned(e, record.pid, epoch_of(e, &record)) && e->held[record.pid]))
+        if (e->options.resumed && !(is_owned(e, record.partition_id, epoch_of(e, &record)) &&
+                                    e->held[record.partition_id]))
             continue;
         uint64_t its = generation_of(e, &record);
         e->records_n += e->options.resumed && its == generation;
@@ -282,10 +288,10 @@ static enum redo_outcome trace_on(struct redo *e)
     return e->options.resumed ? begin_finding_holds(e) : begin_rescue(e, e->reader.generation);
 }
 
-static int compare_pids(const void *left, const void *right)
+static int compare_partition_ids(const void *left, const void *right)
 {
     const struct rescue_partition *a = left, *b = right;
-    return (a->pid > b->pid) - (a->pid < b->pid);
+    return (a->partition_id > b->partition_id) - (a->partition_id < b->partition_id);
 }
 
 /* Keeps what the rescue has come to, and closes it. Returns false without memory. */
@@ -302,7 +308,7 @@ static bool end_rescue(struct redo *e)
         if (p[i].written_n + p[i].fenced_n < p[i].rows_n)
             snprintf(e->why, sizeof e->why, "%s", rescue_obstacle(e->rescue));
     }
-    qsort(all, e->partitions_n, sizeof *all, compare_pids);
+    qsort(all, e->partitions_n, sizeof *all, compare_partition_ids);
     close_rescue(e);
     return true;
 }
@@ -333,10 +339,10 @@ static enum redo_outcome after_writing(struct redo *e, uint64_t now_ns)
     bool unwritten = false;
     for (size_t i = 0; i < e->partitions_n; i++) {
         struct rescue_partition *p = &e->partitions[i];
-        if (p->fenced_n > 0 || !is_owned(e, p->pid, p->epoch))
+        if (p->fenced_n > 0 || !is_owned(e, p->partition_id, p->epoch))
             p->fenced_n = p->rows_n - p->written_n;
         else if (p->written_n < p->rows_n)
-            unwritten = e->held[p->pid] = true;
+            unwritten = e->held[p->partition_id] = true;
     }
     e->step = unwritten ? STEP_HOLD : STEP_DONE;
     if (unwritten && !may_hold(e)) {
@@ -388,7 +394,7 @@ static struct store_request *ask_renewal(struct redo *e, uint64_t now_ns)
 static struct store_request *ask_history(struct redo *e)
 {
     struct store_request *request = prepare(&e->ask, STORE_HISTORY);
-    request->u.history.pid = e->traced;
+    request->u.history.partition_id = e->traced;
     return request;
 }
 
@@ -403,9 +409,10 @@ static struct store_request *ask_hold(struct redo *e, enum store_hold_what what)
 static struct store_request *ask_holds(struct redo *e, enum store_hold_what what)
 {
     e->asked_n = 0;
-    for (store_pid pid = 0; pid < e->owned_n; pid++) {
-        if (e->held[pid])
-            e->asked[e->asked_n++] = (struct store_held){pid, e->owned[pid].epoch};
+    for (store_partition_id partition_id = 0; partition_id < e->owned_n; partition_id++) {
+        if (e->held[partition_id])
+            e->asked[e->asked_n++] =
+                (struct store_held){partition_id, e->owned[partition_id].epoch};
     }
     e->has_held |= what == STORE_HOLD_BEGIN;
     return ask_hold(e, what);
@@ -417,10 +424,10 @@ static size_t holds_to_end(const struct redo *e, struct store_held *list)
     size_t n, found = 0;
     const struct rescue_partition *p = rescue_partitions(e->rescue, &n);
     for (size_t i = 0; e->options.resumed && i < n; i++) {
-        if (p[i].outcome != RESCUE_WRITTEN || !e->held[p[i].pid])
+        if (p[i].outcome != RESCUE_WRITTEN || !e->held[p[i].partition_id])
             continue;
         if (list != NULL)
-            list[found] = (struct store_held){p[i].pid, p[i].epoch};
+            list[found] = (struct store_held){p[i].partition_id, p[i].epoch};
         found++;
     }
     return found;
@@ -554,7 +561,7 @@ static void holds_changed(struct redo *e, const struct store_request *request, u
         return;
     }
     for (size_t i = 0; i < b->partitions_n; i++) {
-        e->held[b->partitions[i].pid] = b->done[i] && b->what != STORE_HOLD_END;
+        e->held[b->partitions[i].partition_id] = b->done[i] && b->what != STORE_HOLD_END;
         /* A claim has taken the partition. */
         e->outdated |= !b->done[i] && b->what != STORE_HOLD_END && e->step != STEP_FIND_HOLDS;
     }
@@ -631,7 +638,7 @@ void redo_report(const struct redo *e, struct redo_report *report)
                                    .damaged_n = e->reader.damaged_n,
                                    .missing = e->reader.missing,
                                    .left_out = e->left_out,
-                                   .blamed_pid = e->blamed_pid,
+                                   .blamed_partition_id = e->blamed_partition_id,
                                    .problem = e->problem,
                                    .partitions = e->partitions,
                                    .partitions_n = e->partitions_n};
@@ -651,11 +658,13 @@ uint64_t redo_abandoned(const struct redo *e, char *names, size_t size)
     uint64_t n = 0;
     size_t len = 0;
     names[0] = '\0';
-    for (size_t pid = 0; e->unwritten != NULL && pid < STORE_PIDS_MAX; pid++)
-        n += e->unwritten[pid];
+    for (size_t partition_id = 0; e->unwritten != NULL && partition_id < STORE_PARTITION_IDS_MAX;
+         partition_id++)
+        n += e->unwritten[partition_id];
     trail_read(&reader, e->options.trail, e->options.trail_bytes);
     while (n > 0 && trail_next(&reader, &record, NULL)) {
-        if (record.pid >= STORE_PIDS_MAX || e->unwritten[record.pid] == 0 ||
+        if (record.partition_id >= STORE_PARTITION_IDS_MAX ||
+            e->unwritten[record.partition_id] == 0 ||
             len + record.kind.len + record.id.len + 2 >= size)
             continue;
         len += (size_t)snprintf(names + len, size - len, "%s%.*s/%.*s", len > 0 ? " " : "",

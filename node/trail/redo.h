@@ -22,7 +22,7 @@ struct redo_options {
     const char *name; /* of the dead run; this and all else must outlive the redo */
     const void *trail;
     size_t trail_bytes;
-    struct store_key blamed; /* kind.len 0: nobody; pid is not read */
+    struct store_key blamed; /* kind.len 0: nobody; partition id is not read */
     /* The trail is from before the machine's last boot, so any page of it may be older than the
      * others. Each sound record is still a state that the entity had, and is written. But nothing
      * vouches for the whole: no lease is renewed. */
@@ -51,12 +51,12 @@ struct redo_report {
     enum redo_outcome outcome;
     uint64_t generation;
     const char *uid;
-    uint64_t records_n;   /* sound ones, the blamed entity's included */
-    uint64_t written_n;   /* of these, so far */
-    uint32_t damaged_n;   /* records that are lost, of unknown partitions */
-    bool missing;         /* the run had acknowledged changes that are not in the trail */
-    bool left_out;        /* the blamed entity had a record */
-    store_pid blamed_pid; /* with left_out */
+    uint64_t records_n; /* sound ones, the blamed entity's included */
+    uint64_t written_n; /* of these, so far */
+    uint32_t damaged_n; /* records that are lost, of unknown partitions */
+    bool missing;       /* the run had acknowledged changes that are not in the trail */
+    bool left_out;      /* the blamed entity had a record */
+    store_partition_id blamed_partition_id; /* with left_out */
     const struct rescue_partition
         *partitions; /* with records, ascending; all, once it is settled */
     size_t partitions_n;

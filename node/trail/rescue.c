@@ -120,7 +120,7 @@ void rescue_close(struct rescue *r)
 static bool grow(struct rescue *r)
 {
     size_t cap = r->items_cap == 0 ? 64 : 2 * r->items_cap;
-    size_t partitions_cap = cap < STORE_PIDS_MAX ? cap : STORE_PIDS_MAX;
+    size_t partitions_cap = cap < STORE_PARTITION_IDS_MAX ? cap : STORE_PARTITION_IDS_MAX;
     struct item *items = realloc(r->items, cap * sizeof *items);
     if (items != NULL)
         r->items = items;
@@ -142,7 +142,7 @@ int rescue_add(struct rescue *r, const struct record *record, struct troupe_byte
 {
     struct record kept = *record;
     INVARIANT(!r->begun);
-    if (record->pid >= STORE_PIDS_MAX)
+    if (record->partition_id >= STORE_PARTITION_IDS_MAX)
         return TROUPE_EINVAL;
     if (record->logged) {
         bytes = window_fold(record, &r->copies);
@@ -153,7 +153,7 @@ int rescue_add(struct rescue *r, const struct record *record, struct troupe_byte
         return TROUPE_ENOMEM;
     r->items[r->items_n++] = (struct item){
         .record = bytes,
-        .key = {kept.pid, kept.kind, kept.id},
+        .key = {kept.partition_id, kept.kind, kept.id},
         .epoch = epoch,
         .version = kept.version,
         .batch_max = STORE_ROWS_MAX,
@@ -173,8 +173,8 @@ static int compare_keys(const struct item *a, const struct item *b)
 static int compare_items(const void *left, const void *right)
 {
     const struct item *a = left, *b = right;
-    if (a->key.pid != b->key.pid)
-        return a->key.pid < b->key.pid ? -1 : 1;
+    if (a->key.partition_id != b->key.partition_id)
+        return a->key.partition_id < b->key.partition_id ? -1 : 1;
     if (a->epoch != b->epoch)
         return a->epoch > b->epoch ? -1 : 1;
     int order = compare_keys(a, b);
@@ -190,10 +190,10 @@ static void begin(struct rescue *r)
         qsort(r->items, r->items_n, sizeof *r->items, compare_items);
     for (size_t i = 0; i < r->items_n; i++) {
         struct item item = r->items[i];
-        bool first = kept == 0 || r->items[kept - 1].key.pid != item.key.pid;
+        bool first = kept == 0 || r->items[kept - 1].key.partition_id != item.key.partition_id;
         if (first)
-            r->partitions[r->partitions_n++] =
-                (struct rescue_partition){.pid = item.key.pid, .epoch = item.epoch};
+            r->partitions[r->partitions_n++] = (struct rescue_partition){
+                .partition_id = item.key.partition_id, .epoch = item.epoch};
         item.partition = (uint32_t)r->partitions_n - 1;
         struct rescue_partition *p = &r->partitions[item.partition];
         if (item.epoch != p->epoch) {
@@ -330,8 +330,8 @@ struct store_request *rescue_next(struct rescue *r, uint64_t now_ns)
 static void note_obstacle(struct rescue *r, const struct item *item, const char *what,
                           const char *why)
 {
-    snprintf(r->obstacle, sizeof r->obstacle, "partition %u: %.20s%.200s", item->key.pid, what,
-             why);
+    snprintf(r->obstacle, sizeof r->obstacle, "partition %u: %.20s%.200s", item->key.partition_id,
+             what, why);
 }
 
 static void fail(struct rescue *r, struct item *item, const char *why)
@@ -356,9 +356,9 @@ static void applied(struct rescue *r, const struct store_save *save)
     r->rows_max = within(2 * r->rows_max, 1, r->options.rows_max);
     for (size_t i = 0; i < save->rows_n; i++) {
         const struct store_row *row = &save->rows[i];
-        while (fenced < save->fenced_n && save->fenced[fenced] < row->key.pid)
+        while (fenced < save->fenced_n && save->fenced[fenced] < row->key.partition_id)
             fenced++;
-        if (fenced < save->fenced_n && save->fenced[fenced] == row->key.pid)
+        if (fenced < save->fenced_n && save->fenced[fenced] == row->key.partition_id)
             settle(r, row->data, ITEM_FENCED);
         else if (row->locked_by != NULL)
             put_off(r, row->data, row->locked_by[0] == '\0' ? "a row is locked" : "locked by ",

@@ -19,7 +19,7 @@
 static inline struct store_row rescue_row(const struct record *r)
 {
     return (struct store_row){
-        .key = {.pid = r->pid, .kind = r->kind, .id = r->id},
+        .key = {.partition_id = r->partition_id, .kind = r->kind, .id = r->id},
         .epoch = r->epoch,
         .version = r->version,
         .deleted = r->deleted,
@@ -55,7 +55,7 @@ enum rescue_outcome {
 };
 
 struct rescue_partition {
-    store_pid pid;
+    store_partition_id partition_id;
     uint64_t epoch; /* the highest of its records */
     enum rescue_outcome outcome;
     uint32_t rows_n;    /* entities */

@@ -30,10 +30,12 @@ bool commit__is_in_doubt(const struct transactions *ts, const struct transaction
     return f->slot.request.error == TROUPE_EOUTCOME || (f->slot.request.error == 0 && gone);
 }
 
-void commit__report_fenced(struct transactions *ts, uint32_t pid, uint64_t epoch, bool uncertain)
+void commit__report_fenced(struct transactions *ts, uint32_t partition_id, uint64_t epoch,
+                           bool uncertain)
 {
-    if (ownership_is_held(ts->ownership, pid) && ts->ownership->entries[pid].epoch == epoch)
-        UPCALL(ts->fx->upcalls, fenced, pid, uncertain);
+    if (ownership_is_held(ts->ownership, partition_id) &&
+        ts->ownership->entries[partition_id].epoch == epoch)
+        UPCALL(ts->fx->upcalls, fenced, partition_id, uncertain);
 }
 
 void commit__want_check(const struct store_row *row)
@@ -95,7 +97,7 @@ static void group_answered(struct transactions *ts, struct transaction_batch *b,
         commit__want_check(&culprit);
         batch__restart(ts, b, RESTART_LATER);
         if (g->outcome == STORE_GROUP_FENCED && culprit.run == 0)
-            commit__report_fenced(ts, culprit.key.pid, culprit.epoch, false);
+            commit__report_fenced(ts, culprit.key.partition_id, culprit.epoch, false);
     }
 }
 

@@ -116,7 +116,7 @@ static bool is_last(const struct transaction *t, const struct part *part)
     return true;
 }
 
-static uint32_t pid_of(const struct part *part)
+static uint32_t partition_id_of(const struct part *part)
 {
     return name_partition(part->hash, part->t->ts->self->partition_bits);
 }
@@ -126,8 +126,8 @@ static void send_local(struct transaction *t)
     for (uint32_t i = 0; i < t->parts_n; i++) {
         struct part *part = t->parts[i];
         part->p.in_batch = is_on_batch(t);
-        if (part->place != PART_UNSENT || !ownership_is_held(t->ts->ownership, pid_of(part)) ||
-            !reads__is_turn_of(part))
+        if (part->place != PART_UNSENT ||
+            !ownership_is_held(t->ts->ownership, partition_id_of(part)) || !reads__is_turn_of(part))
             continue;
         part->is_current = is_last(t, part);
         part->p.is_brief = reads__is_brief(part);
@@ -142,10 +142,10 @@ static bool send_remote(struct transaction *t)
         struct part *part = t->parts[i];
         if (part->outcome == TROUPE__PEER__PREPARED__OUTCOME__UNLOADED) /* now the call waits */
             remote__prepare(part, part->node, is_last(t, part));
-        if (part->place != PART_UNSENT || ownership_is_held(t->ts->ownership, pid_of(part)) ||
-            !reads__is_turn_of(part))
+        if (part->place != PART_UNSENT ||
+            ownership_is_held(t->ts->ownership, partition_id_of(part)) || !reads__is_turn_of(part))
             continue;
-        uint32_t node = route_owner(t->ts->router, pid_of(part));
+        uint32_t node = route_owner(t->ts->router, partition_id_of(part));
         if (node == NODE_NONE || t->ts->self->phase != RUNTIME_SERVING) {
             ending__postpone(t, part);
             return false;

@@ -42,7 +42,7 @@ static void found(struct transactions *ts, struct transaction_batch *b)
 static void decided(struct transactions *ts, struct transaction_batch *b,
                     enum store_group_outcome outcome, const struct store_row *row)
 {
-    uint32_t pid = row->key.pid;
+    uint32_t partition_id = row->key.partition_id;
     uint64_t epoch = row->epoch;
     switch (outcome) {
     case STORE_GROUP_FOUND:
@@ -64,7 +64,7 @@ static void decided(struct transactions *ts, struct transaction_batch *b,
     b->witness_n++; /* another entity may do */
     b->retry_ns = now_ns(ts) + RETRY_MS * NS_PER_MS;
     if (outcome == STORE_GROUP_FENCED)
-        commit__report_fenced(ts, pid, epoch, true);
+        commit__report_fenced(ts, partition_id, epoch, true);
 }
 
 void doubt__answered(void *owner, struct store_slot *slot)
@@ -98,7 +98,7 @@ static struct entity_lock *choose_witness(const struct transactions *ts,
         if (row->run != 0 || !lock_has_entity(row->data))
             continue;
         *hopeless = false;
-        if (ownership_is_held(ts->ownership, row->key.pid))
+        if (ownership_is_held(ts->ownership, row->key.partition_id))
             return row->data;
     }
     return NULL;

@@ -61,7 +61,8 @@ void ending__release(struct transaction *t)
 static void retry_reminder(const struct transaction *t, enum reminder_retry how, const char *why)
 {
     const struct part *first = t->parts[0];
-    const struct store_key key = {.pid = name_partition(first->hash, t->ts->self->partition_bits),
+    const struct store_key key = {.partition_id =
+                                      name_partition(first->hash, t->ts->self->partition_bits),
                                   .kind = first->call.kind,
                                   .id = first->call.id};
     uint32_t restarts_n = how == RETRY_AT_ONCE ? t->restarts_n + (t->restarts_n < UINT8_MAX) : 0;

@@ -14,14 +14,14 @@ enum { GATHER_MS = 4 };
 
 #define OUTCOME(name) TROUPE__PEER__PREPARED__OUTCOME__##name
 
-static uint32_t pid_of(const struct part *part)
+static uint32_t partition_id_of(const struct part *part)
 {
     return name_partition(part->hash, part->t->ts->self->partition_bits);
 }
 
 static bool is_local(const struct part *part)
 {
-    return ownership_is_held(part->t->ts->ownership, pid_of(part));
+    return ownership_is_held(part->t->ts->ownership, partition_id_of(part));
 }
 
 static bool has_answered(const struct part *part)
@@ -136,7 +136,7 @@ bool loading__goes_first(struct transaction *t)
 static void request_load(struct part *part)
 {
     const struct transactions *ts = part->t->ts;
-    uint32_t node = is_local(part) ? NODE_NONE : route_owner(ts->router, pid_of(part));
+    uint32_t node = is_local(part) ? NODE_NONE : route_owner(ts->router, partition_id_of(part));
     if (is_local(part) && loading__is_needed(part))
         part__run_here(part);
     else if (node != NODE_NONE && ts->self->phase == RUNTIME_SERVING &&

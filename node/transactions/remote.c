@@ -185,7 +185,7 @@ static bool read_row(struct part *part, const Troupe__Peer__Row *from, const cha
     part->keeps_state = from->keeps_state;
     part->row = (struct store_row){
         .data = part,
-        .key = {.pid = name_partition(part->hash, ts->self->partition_bits),
+        .key = {.partition_id = name_partition(part->hash, ts->self->partition_bits),
                 .kind = part->call.kind,
                 .id = part->call.id},
         .epoch = from->epoch,

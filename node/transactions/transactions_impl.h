@@ -412,7 +412,8 @@ bool commit__is_in_doubt(const struct transactions *ts, const struct transaction
 /* Makes the owner of a batch's row save the entity again when its lock ends. */
 void commit__want_check(const struct store_row *row);
 /* Reports that this node does not own the row's partition at the row's epoch. */
-void commit__report_fenced(struct transactions *ts, uint32_t pid, uint64_t epoch, bool uncertain);
+void commit__report_fenced(struct transactions *ts, uint32_t partition_id, uint64_t epoch,
+                           bool uncertain);
 
 /* ---- doubt.c ---- */
 

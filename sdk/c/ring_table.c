@@ -38,21 +38,21 @@ bool ring_table_learn(struct ring_table *t, ring_spot spot, uint8_t node, uint64
                       uint8_t asked)
 {
     INVARIANT(t->bits != 0);
-    uint32_t pid = (uint32_t)spot >> (16 - t->bits);
-    bool newer = epoch > t->epochs[pid];
-    bool denied = t->nodes[pid] == asked && node != asked;
+    uint32_t partition_id = (uint32_t)spot >> (16 - t->bits);
+    bool newer = epoch > t->epochs[partition_id];
+    bool denied = t->nodes[partition_id] == asked && node != asked;
     if (!newer && !denied)
         return false;
-    bool changed = t->nodes[pid] != node;
-    t->nodes[pid] = node;
-    t->epochs[pid] = epoch;
+    bool changed = t->nodes[partition_id] != node;
+    t->nodes[partition_id] = node;
+    t->epochs[partition_id] = epoch;
     return changed;
 }
 
 void ring_table_forget(struct ring_table *t, uint8_t node)
 {
     uint32_t partitions = t->bits == 0 ? 0 : UINT32_C(1) << t->bits;
-    for (uint32_t pid = 0; pid < partitions; pid++)
-        if (t->nodes[pid] == node)
-            t->nodes[pid] = 0;
+    for (uint32_t partition_id = 0; partition_id < partitions; partition_id++)
+        if (t->nodes[partition_id] == node)
+            t->nodes[partition_id] = 0;
 }

@@ -132,7 +132,7 @@ static bool reflect(struct troupe_ctx *ctx, struct world *w, struct arena *arena
     struct runtime *mirror = by->program->mirror->rt;
     struct entities *es = &mirror->entities;
     const struct entity *e = ctx->e;
-    uint32_t pid = name_partition(e->hash, es->self->partition_bits);
+    uint32_t partition_id = name_partition(e->hash, es->self->partition_bits);
     const struct envelope parts = {.version = ctx->kind->write_version,
                                    .section = bounds_section(entity__collections(e), arena)};
     Troupe__Peer__Entity image = TROUPE__PEER__ENTITY__INIT;
@@ -147,11 +147,11 @@ static bool reflect(struct troupe_ctx *ctx, struct world *w, struct arena *arena
     if (!image_build(es, &image))
         return false;
     struct entity *twin =
-        table_find(&es->partitions[pid], e->hash, e->kind, troupe_bytes(e->id, e->id_len));
+        table_find(&es->partitions[partition_id], e->hash, e->kind, troupe_bytes(e->id, e->id_len));
     const Troupe__Peer__Entity *out = image_capture(es, arena, twin);
     if (out != NULL)
         *again = arena_copy(arena, troupe_bytes(out->state.data, out->state.len));
-    partition_drop_moved(es, pid);
+    partition_drop_moved(es, partition_id);
     return out != NULL;
 }
 

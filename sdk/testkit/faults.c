@@ -259,8 +259,8 @@ void world_put_state(struct world *w, const char *entity, uint32_t state_version
     struct place at = look__find(w, entity);
     struct runtime_stats stats;
     runtime_stats(at.rt, w->p->t.now, &stats);
-    uint32_t pid = name_partition(at.hash, at.rt->self.partition_bits);
-    struct store_key key = {.pid = pid, .kind = at.kind, .id = at.id};
+    uint32_t partition_id = name_partition(at.hash, at.rt->self.partition_bits);
+    struct store_key key = {.partition_id = partition_id, .kind = at.kind, .id = at.id};
     struct store_request load = {.op = STORE_LOAD, .u.load = {.keys = &key, .keys_n = 1}};
     ask_store(w, &load);
     struct envelope old = {0}; /* the old section keeps the entity's collections */
@@ -271,7 +271,7 @@ void world_put_state(struct world *w, const char *entity, uint32_t state_version
         .version = state_version, .section = old.section, .index_set = mark_unindexed(&at, set)};
     struct store_row row = {
         .key = key,
-        .epoch = at.rt->ownership.entries[pid].epoch,
+        .epoch = at.rt->ownership.entries[partition_id].epoch,
         .version = load.u.load.found[0] ? load.u.load.rows[0].version + 1 : 1,
         .state = state,
         .envelope = envelope_write(&parts, &w->p->shown),

@@ -47,11 +47,11 @@ struct place look__find(struct world *w, const char *entity)
         const struct kind *k = rt == NULL ? NULL : kinds_named(&rt->kinds, at.kind);
         if (k == NULL)
             continue;
-        uint32_t pid = name_partition(at.hash, rt->self.partition_bits);
+        uint32_t partition_id = name_partition(at.hash, rt->self.partition_bits);
         at.rt = rt;
         at.node = nodes[i];
-        at.e =
-            table_find(&rt->entities.partitions[pid], at.hash, (uint8_t)(k - rt->kinds.all), at.id);
+        at.e = table_find(&rt->entities.partitions[partition_id], at.hash,
+                          (uint8_t)(k - rt->kinds.all), at.id);
     }
     return at;
 }

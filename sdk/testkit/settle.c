@@ -93,17 +93,17 @@ static void done(struct store_request *request)
 /* Returns when the next plan of an entity is due, in the world's time. */
 static uint64_t next_plan_ms(struct world *w, uint64_t until_ms)
 {
-    store_pid pids[PARTITIONS_MIN];
+    store_partition_id partition_ids[PARTITIONS_MIN];
     struct arena arena;
     struct store_request request = {.op = STORE_WAKES,
                                     .arena = &arena,
                                     .done = done,
-                                    .u.wakes = {.pids = pids,
-                                                .pids_n = PARTITIONS_MIN,
+                                    .u.wakes = {.partition_ids = partition_ids,
+                                                .partition_ids_n = PARTITIONS_MIN,
                                                 .until_ms = until_ms,
                                                 .rows_max = STORE_WAKES_MAX}};
     for (uint32_t i = 0; i < PARTITIONS_MIN; i++)
-        pids[i] = i;
+        partition_ids[i] = i;
     arena_init(&arena, 0, 0);
     store_submit(w->p->t.store, &request);
     store_memory_poll(w->p->t.store, SIZE_MAX);

@@ -7,7 +7,8 @@ static struct store_key key_of(const struct cluster *c, const char *kind, const 
 {
     struct store_key key = {.kind = troupe_bytes_of(kind), .id = troupe_bytes_of(id)};
     if (c->partitions_n > 0)
-        key.pid = name_partition(name_hash(key.kind, key.id), name_partition_bits(c->partitions_n));
+        key.partition_id =
+            name_partition(name_hash(key.kind, key.id), name_partition_bits(c->partitions_n));
     return key;
 }
 

@@ -8,7 +8,7 @@
 
 static bool is_about(const struct cluster_blame *b, const struct store_key *key)
 {
-    return b->pid == key->pid &&
+    return b->partition_id == key->partition_id &&
            troupe_bytes_equal(troupe_bytes(b->kind, b->kind_len), key->kind) &&
            troupe_bytes_equal(troupe_bytes(b->id, b->id_len), key->id);
 }
@@ -50,8 +50,9 @@ static struct cluster_blame *add(struct cluster *c, const struct store_key *key)
         c->blames_max = max;
     }
     struct cluster_blame *b = &c->blames[c->blames_n++];
-    *b = (struct cluster_blame){
-        .pid = key->pid, .kind_len = (uint8_t)key->kind.len, .id_len = (uint8_t)key->id.len};
+    *b = (struct cluster_blame){.partition_id = key->partition_id,
+                                .kind_len = (uint8_t)key->kind.len,
+                                .id_len = (uint8_t)key->id.len};
     memcpy(b->kind, key->kind.data, key->kind.len);
     memcpy(b->id, key->id.data, key->id.len);
     return b;
@@ -136,7 +137,7 @@ int blames_list(const struct cluster *c, uint64_t now_ms, struct store_request *
         struct store_blame *out = &list->blames[list->blames_n++];
         if (!show(b, now_ms, r->arena, out))
             return store__fail_memory(r);
-        out->key.pid = b->pid;
+        out->key.partition_id = b->partition_id;
         out->key.kind = arena_copy(r->arena, troupe_bytes(b->kind, b->kind_len));
         out->key.id = arena_copy(r->arena, troupe_bytes(b->id, b->id_len));
         if (out->key.kind.data == NULL || out->key.id.data == NULL)

@@ -303,8 +303,8 @@ static int create_cluster(struct database *db, struct cluster *c, uint32_t parti
     c->partitions = calloc(partitions, sizeof *c->partitions);
     if (c->partitions == NULL)
         return TROUPE_ENOMEM;
-    for (uint32_t pid = 0; pid < partitions; pid++)
-        c->partitions[pid].node = UINT32_MAX;
+    for (uint32_t partition_id = 0; partition_id < partitions; partition_id++)
+        c->partitions[partition_id].node = UINT32_MAX;
     c->partitions_n = partitions;
     return 0;
 }
@@ -443,8 +443,8 @@ static int run_leave(struct cluster *c, uint64_t now_ms, struct store_request *r
 
 static void forget_node(struct cluster *c, struct cluster_node *target, uint64_t now_ms)
 {
-    for (uint32_t pid = 0; pid < c->partitions_n; pid++) {
-        if (cluster_is_owned_by(c, &c->partitions[pid], target, target->generation))
+    for (uint32_t partition_id = 0; partition_id < c->partitions_n; partition_id++) {
+        if (cluster_is_owned_by(c, &c->partitions[partition_id], target, target->generation))
             return;
     }
     if (target->state == STORE_NODE_ACTIVE)
@@ -520,9 +520,9 @@ static int run_owners(struct database *db, struct cluster *c, struct store_reque
     memcpy(map->cluster_uid, c->uid, sizeof map->cluster_uid);
     map->owners_n = c->partitions_n;
     map->nodes_n = c->nodes_n;
-    for (uint32_t pid = 0; pid < c->partitions_n; pid++) {
-        const struct cluster_partition *p = &c->partitions[pid];
-        map->owners[pid] =
+    for (uint32_t partition_id = 0; partition_id < c->partitions_n; partition_id++) {
+        const struct cluster_partition *p = &c->partitions[partition_id];
+        map->owners[partition_id] =
             (struct store_owner){.epoch = p->epoch, .generation = p->generation, .node = p->node};
     }
     for (uint32_t i = 0; i < c->nodes_n; i++) {
@@ -576,9 +576,9 @@ bool cluster_is_locked(const struct cluster *c, const struct store_key *key)
 bool cluster_may_write(const struct cluster *c, const struct cluster_node *n, uint64_t generation,
                        const struct store_row *row)
 {
-    if (row->key.pid >= c->partitions_n)
+    if (row->key.partition_id >= c->partitions_n)
         return false;
-    const struct cluster_partition *p = &c->partitions[row->key.pid];
+    const struct cluster_partition *p = &c->partitions[row->key.partition_id];
     return p->epoch == row->epoch && cluster_is_owned_by(c, p, n, generation);
 }
 
@@ -620,10 +620,10 @@ static int prepare_save(struct cluster *c, uint64_t now_ms, struct store_request
     save->applied = save->skipped = save->fenced_n = 0;
     for (size_t i = 0; i < save->rows_n; i++) {
         struct store_row *row = &save->rows[i];
-        store_pid pid = row->key.pid;
+        store_partition_id partition_id = row->key.partition_id;
         if (!cluster_may_write(c, own, save->generation, row)) {
-            if (save->fenced_n == 0 || save->fenced[save->fenced_n - 1] != pid)
-                save->fenced[save->fenced_n++] = pid;
+            if (save->fenced_n == 0 || save->fenced[save->fenced_n - 1] != partition_id)
+                save->fenced[save->fenced_n++] = partition_id;
             continue;
         }
         const struct stored_row *stored = rows_find(&c->rows, &row->key);

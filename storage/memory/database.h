@@ -25,7 +25,7 @@ struct cluster_node {
 
 /* What is held against an entity, see store_blame. */
 struct cluster_blame {
-    store_pid pid;
+    store_partition_id partition_id;
     uint8_t kind_len, id_len;
     uint8_t kind[NAME_KIND_BYTES_MAX], id[NAME_ID_BYTES_MAX];
     char why[STORE_WHY_BYTES_MAX + 1], version[STORE_WHY_BYTES_MAX + 1];

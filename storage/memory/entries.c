@@ -1,9 +1,9 @@
 /* See entries.h. The first byte of a key in the tree selects what SQL has as a table or index:
  *
- *   COLLECTION  pid, number            the value is a struct counters
- *   ENTRY       pid, number, key       the entry's value and version
- *   OWNED       pid, kind, id, number  a collection that has not been dropped
- *   GARBAGE     pid, number            a collection that REAP must visit
+ *   COLLECTION  partition, number            the value is a struct counters
+ *   ENTRY       partition, number, key       the entry's value and version
+ *   OWNED       partition, kind, id, number  a collection that has not been dropped
+ *   GARBAGE     partition, number            a collection that REAP must visit
  *
  * Numbers are big-endian. Names and `hidden` are not stored, because only SQL reads them. */
 #include "storage/memory/entries.h"
@@ -42,24 +42,25 @@ static struct troupe_bytes add_number(struct path *p, uint64_t number)
     return add_bytes(p, entry_seq_key(number, bytes));
 }
 
-static struct troupe_bytes path_of(struct path *p, enum space space, uint64_t pid, uint64_t number)
+static struct troupe_bytes path_of(struct path *p, enum space space, uint64_t partition_id,
+                                   uint64_t number)
 {
     p->bytes[0] = (uint8_t)space;
     p->len = 1;
-    add_number(p, pid);
+    add_number(p, partition_id);
     return add_number(p, number);
 }
 
-static struct troupe_bytes entry_path(struct path *p, uint64_t pid, uint64_t number,
+static struct troupe_bytes entry_path(struct path *p, uint64_t partition_id, uint64_t number,
                                       struct troupe_bytes key)
 {
-    path_of(p, ENTRY, pid, number);
+    path_of(p, ENTRY, partition_id, number);
     return add_bytes(p, key);
 }
 
 static struct troupe_bytes owned_path(struct path *p, const struct store_key *key, uint64_t number)
 {
-    path_of(p, OWNED, key->pid, key->kind.len);
+    path_of(p, OWNED, key->partition_id, key->kind.len);
     add_bytes(p, key->kind);
     add_number(p, key->id.len);
     add_bytes(p, key->id);
@@ -74,26 +75,27 @@ static uint64_t number_of(const struct tree_item *item)
 }
 
 /* Returns whether the collection has a row. Otherwise its counters are 0. */
-static bool find(const struct tree *t, uint64_t pid, uint64_t number, struct counters *out)
+static bool find(const struct tree *t, uint64_t partition_id, uint64_t number, struct counters *out)
 {
     struct path from, to;
-    const struct tree_item *item = tree_first(t, path_of(&from, COLLECTION, pid, number),
-                                              path_of(&to, COLLECTION, pid, number + 1), false);
+    const struct tree_item *item =
+        tree_first(t, path_of(&from, COLLECTION, partition_id, number),
+                   path_of(&to, COLLECTION, partition_id, number + 1), false);
     *out = (struct counters){0};
     if (item != NULL)
         memcpy(out, tree_value(item).data, sizeof *out);
     return item != NULL;
 }
 
-static bool put(struct tree *t, uint64_t pid, uint64_t number, struct counters counters,
+static bool put(struct tree *t, uint64_t partition_id, uint64_t number, struct counters counters,
                 bool has_garbage)
 {
     struct path p;
     return tree_stage(
-               t, &(struct section_change){.key = path_of(&p, COLLECTION, pid, number),
+               t, &(struct section_change){.key = path_of(&p, COLLECTION, partition_id, number),
                                            .value = troupe_bytes(&counters, sizeof counters)}) &&
-           (!has_garbage ||
-            tree_stage(t, &(struct section_change){.key = path_of(&p, GARBAGE, pid, number)}));
+           (!has_garbage || tree_stage(t, &(struct section_change){
+                                              .key = path_of(&p, GARBAGE, partition_id, number)}));
 }
 
 static bool apply(struct tree *t, const struct store_key *key, const struct section_collection *c)
@@ -101,17 +103,17 @@ static bool apply(struct tree *t, const struct store_key *key, const struct sect
     struct path p;
     struct counters was;
     struct section_change change;
-    bool found = find(t, key->pid, c->number, &was);
+    bool found = find(t, key->partition_id, c->number, &was);
     if (was.applied == c->head)
         return true;
     if (!found && !tree_stage(t, &(struct section_change){.key = owned_path(&p, key, c->number)}))
         return false;
     for (struct troupe_bytes rest = c->changes; section_next_change(&rest, &change);) {
-        change.key = entry_path(&p, key->pid, c->number, change.key);
+        change.key = entry_path(&p, key->partition_id, c->number, change.key);
         if (!tree_stage(t, &change))
             return false;
     }
-    return put(t, key->pid, c->number, (struct counters){c->head, c->low},
+    return put(t, key->partition_id, c->number, (struct counters){c->head, c->low},
                found && c->low > was.low);
 }
 
@@ -127,7 +129,7 @@ int stored_entries_drop(struct tree *t, const struct store_key *key, const struc
         if (keep != NULL && store__lists(keep, number))
             continue;
         if (!tree_stage(t, &(struct section_change){.key = tree_key(item), .removed = true}) ||
-            !put(t, key->pid, number, (struct counters){0}, true))
+            !put(t, key->partition_id, number, (struct counters){0}, true))
             return -1;
         dropped_n++;
     }
@@ -140,7 +142,7 @@ bool stored_entries_save(struct tree *t, struct store_row *row, bool rescue)
     section_of_row(row->envelope, &s);
     for (size_t i = 0; i < s.n; i++) {
         struct counters was;
-        bool dropped = find(t, row->key.pid, s.all[i].number, &was) && was.applied == 0;
+        bool dropped = find(t, row->key.partition_id, s.all[i].number, &was) && was.applied == 0;
         row->gap |= dropped || was.applied < s.all[i].base || was.applied > s.all[i].head;
     }
     if (row->gap || rescue)
@@ -157,9 +159,9 @@ bool stored_entries_save(struct tree *t, struct store_row *row, bool rescue)
 static int read_range(const struct tree *t, struct store_request *r, struct store_range *range)
 {
     struct path first, end;
-    struct troupe_bytes from = entry_path(&first, range->pid, range->number, range->from);
+    struct troupe_bytes from = entry_path(&first, range->partition_id, range->number, range->from);
     struct troupe_bytes to =
-        entry_path(&end, range->pid, range->number + (range->to.len == 0), range->to);
+        entry_path(&end, range->partition_id, range->number + (range->to.len == 0), range->to);
     size_t bytes = 0;
     for (const struct tree_item *item; (item = tree_first(t, from, to, range->reverse)) != NULL;) {
         struct store_entry entry = {
@@ -171,7 +173,7 @@ static int read_range(const struct tree *t, struct store_request *r, struct stor
         if (range->reverse) {
             to = tree_key(item);
         } else {
-            entry_path(&first, range->pid, range->number, entry.key);
+            entry_path(&first, range->partition_id, range->number, entry.key);
             from = add_bytes(&first, troupe_bytes("", 1));
         }
     }
@@ -183,7 +185,7 @@ int stored_entries_read(const struct tree *t, struct store_request *r)
     for (size_t i = 0; i < r->u.entries.ranges_n; i++) {
         struct store_range *range = &r->u.entries.ranges[i];
         struct counters counters;
-        find(t, range->pid, range->number, &counters);
+        find(t, range->partition_id, range->number, &counters);
         range->applied = counters.applied;
         if (range->applied > 0 && read_range(t, r, range) != 0)
             return r->error;
@@ -194,16 +196,17 @@ int stored_entries_read(const struct tree *t, struct store_request *r)
 /* ---- REAP ---- */
 
 /* Deletes one collection's garbage. Returns false if the limit has left some. */
-static bool reap_one(struct tree *t, struct store_reap *reap, uint64_t pid, uint64_t number)
+static bool reap_one(struct tree *t, struct store_reap *reap, uint64_t partition_id,
+                     uint64_t number)
 {
     struct path first, end;
     struct counters counters;
-    find(t, pid, number, &counters);
+    find(t, partition_id, number, &counters);
     bool dropped = counters.applied == 0;
     if (reap->for_purge && !dropped)
         return true;
-    struct troupe_bytes from = path_of(&first, ENTRY, pid, number);
-    struct troupe_bytes to = path_of(&end, ENTRY, pid, number + dropped);
+    struct troupe_bytes from = path_of(&first, ENTRY, partition_id, number);
+    struct troupe_bytes to = path_of(&end, ENTRY, partition_id, number + dropped);
     if (!dropped)
         to = add_number(&end, counters.low);
     for (const struct tree_item *item; (item = tree_first(t, from, to, false)) != NULL;) {
@@ -212,22 +215,23 @@ static bool reap_one(struct tree *t, struct store_reap *reap, uint64_t pid, uint
         tree_remove(t, tree_key(item));
         reap->removed_n++;
     }
-    tree_remove(t, path_of(&first, GARBAGE, pid, number));
+    tree_remove(t, path_of(&first, GARBAGE, partition_id, number));
     if (dropped)
-        tree_remove(t, path_of(&first, COLLECTION, pid, number));
+        tree_remove(t, path_of(&first, COLLECTION, partition_id, number));
     return true;
 }
 
 void stored_entries_reap(struct tree *t, struct store_reap *reap)
 {
     struct path from, to;
-    uint64_t pid = reap->for_purge ? reap->pid : 0, number = 0;
-    struct troupe_bytes end = path_of(&to, GARBAGE, reap->for_purge ? pid + 1 : UINT64_MAX, 0);
+    uint64_t partition_id = reap->for_purge ? reap->partition_id : 0, number = 0;
+    struct troupe_bytes end =
+        path_of(&to, GARBAGE, reap->for_purge ? partition_id + 1 : UINT64_MAX, 0);
     const struct tree_item *item;
-    while (!reap->more &&
-           (item = tree_first(t, path_of(&from, GARBAGE, pid, number + 1), end, false)) != NULL) {
-        pid = entry_key_seq(troupe_bytes(item->bytes + 1, NUMBER_BYTES));
+    while (!reap->more && (item = tree_first(t, path_of(&from, GARBAGE, partition_id, number + 1),
+                                             end, false)) != NULL) {
+        partition_id = entry_key_seq(troupe_bytes(item->bytes + 1, NUMBER_BYTES));
         number = number_of(item);
-        reap->more = !reap_one(t, reap, pid, number);
+        reap->more = !reap_one(t, reap, partition_id, number);
     }
 }

@@ -24,7 +24,7 @@ static bool decode(const struct tree_item *item, struct arena *a, struct store_i
                                       .build = item->version & ~COMPLETE,
                                       .complete = is_complete(item),
                                       .pending = arena_alloc(a, item->value_len + 1),
-                                      .pending_n = item->value_len / sizeof(store_pid)};
+                                      .pending_n = item->value_len / sizeof(store_partition_id)};
     if (out->pending != NULL)
         memcpy(out->pending, tree_value(item).data, item->value_len);
     return out->pending != NULL;
@@ -35,7 +35,7 @@ static bool stage(struct stored_indexes *x, const struct store_index_state *stat
     uint8_t path[ENTRY_SEQ_BYTES];
     struct section_change change = {
         .key = entry_seq_key(state->number, path),
-        .value = troupe_bytes(state->pending, state->pending_n * sizeof(store_pid)),
+        .value = troupe_bytes(state->pending, state->pending_n * sizeof(store_partition_id)),
         .version = state->build | (state->complete ? COMPLETE : 0),
         .removed = removed};
     return tree_stage(&x->states, &change);
@@ -46,10 +46,11 @@ int index_states_change(struct cluster *c, struct store_request *r)
     struct stored_indexes *x = &c->indexes;
     if (r->u.kinds.indexes_n == 0)
         return 0;
-    store_pid *all = arena_calloc(r->arena, c->partitions_n, sizeof *all);
+    store_partition_id *all = arena_calloc(r->arena, c->partitions_n, sizeof *all);
     bool good = all != NULL;
-    for (store_pid pid = 0; good && pid < c->partitions_n; pid++)
-        all[pid] = pid;
+    for (store_partition_id partition_id = 0; good && partition_id < c->partitions_n;
+         partition_id++)
+        all[partition_id] = partition_id;
     for (size_t i = 0; good && i < r->u.kinds.indexes_n; i++) {
         const struct store_index_change *change = &r->u.kinds.indexes[i];
         struct store_index_state state = {.number = change->number,
@@ -77,12 +78,13 @@ int index_states_built(struct cluster *c, struct store_request *r)
         return store__fail_memory(r);
     size_t left_n = 0;
     for (size_t i = 0, at = 0; i < state.pending_n; i++) {
-        store_pid pid = state.pending[i];
-        while (at + 1 < built->pids_n && built->pids[at] < pid)
+        store_partition_id partition_id = state.pending[i];
+        while (at + 1 < built->partition_ids_n && built->partition_ids[at] < partition_id)
             at++;
-        if (built->pids[at] != pid || built->epochs[at] != c->partitions[pid].epoch ||
-            !cluster_is_owned_by(c, &c->partitions[pid], own, built->generation))
-            state.pending[left_n++] = pid;
+        if (built->partition_ids[at] != partition_id ||
+            built->epochs[at] != c->partitions[partition_id].epoch ||
+            !cluster_is_owned_by(c, &c->partitions[partition_id], own, built->generation))
+            state.pending[left_n++] = partition_id;
     }
     state.pending_n = left_n;
     state.complete |= left_n == 0;

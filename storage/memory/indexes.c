@@ -1,5 +1,5 @@
-/* The index rows; see indexes.h. An item's version is the entity's pid. Its value is the lengths of
- * the key and the id, the key, and the row's value. */
+/* The index rows; see indexes.h. An item's version is the entity's partition id. Its value is the
+ * lengths of the key and the id, the key, and the row's value. */
 #include "storage/memory/indexes.h"
 
 #include "common/base/index_set.h"
@@ -58,7 +58,7 @@ static bool stage_row(struct stored_indexes *x, const struct store_key *key,
     end = put_bytes(put_bytes(end, part->row.key), part->row.value);
     struct section_change change = {.key = row_path(path, part->number, part->row.key, key->id),
                                     .value = troupe_bytes(value, (size_t)(end - value)),
-                                    .version = key->pid,
+                                    .version = key->partition_id,
                                     .removed = removed};
     return tree_stage(&x->rows, &change) && index_log_stage(x, part->number, part->row.key);
 }
@@ -81,8 +81,9 @@ bool stored_indexes_stage(struct stored_indexes *x, const struct store_key *key,
                           struct troupe_bytes set)
 {
     uint8_t path[PATH_BYTES];
-    struct section_change change = {
-        .key = row_path(path, key->pid, key->kind, key->id), .value = set, .removed = set.len == 0};
+    struct section_change change = {.key = row_path(path, key->partition_id, key->kind, key->id),
+                                    .value = set,
+                                    .removed = set.len == 0};
     const struct tree_item *item = tree_find(&x->sets, change.key);
     struct troupe_bytes was = item == NULL ? troupe_bytes("", 0) : tree_value(item);
     return troupe_bytes_equal(was, set) ||
@@ -104,7 +105,7 @@ struct walk {
     uint64_t number;
     bool reverse;
     struct store_page_row ends[2];
-    store_pid pid; /* of the last row */
+    store_partition_id partition_id; /* of the last row */
 };
 
 static const struct store_page_row *next_row(const struct stored_indexes *x, struct walk *w)
@@ -121,7 +122,7 @@ static const struct store_page_row *next_row(const struct stored_indexes *x, str
     size_t key_len = take_number(&row->value, 2), id_len = take_number(&row->value, 2);
     row->key = take_bytes(&row->value, key_len);
     row->id = troupe_bytes(item->bytes + item->key_len - id_len, id_len);
-    w->pid = item->version;
+    w->partition_id = item->version;
     return row;
 }
 
@@ -165,7 +166,7 @@ int stored_indexes_scan(const struct stored_indexes *x, struct store_request *r)
     size_t examined_n = 0;
     w.ends[0].id = scan->after.id;
     for (const struct store_page_row *row; (row = next_row(x, &w)) != NULL;) {
-        if (!store__add_scanned(r, w.pid, row->id, false, &examined_n))
+        if (!store__add_scanned(r, w.partition_id, row->id, false, &examined_n))
             break;
     }
     return r->error;

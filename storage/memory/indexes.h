@@ -10,7 +10,7 @@ struct cluster;
 /* The trees' keys are given below. Numbers are big-endian. */
 struct stored_indexes {
     struct tree rows;   /* number, escaped key, id */
-    struct tree sets;   /* pid, kind, id: the set that the entity's index rows equal */
+    struct tree sets;   /* partition id, kind, id: the set that the entity's index rows equal */
     struct tree states; /* number */
     struct tree log;    /* commit, tag */
     uint64_t commits;   /* the last commit in the log */

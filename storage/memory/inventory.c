@@ -40,7 +40,7 @@ static int compare_rows(const void *a, const void *b)
 
 static bool is_asked_for(const struct store_list *list, const struct stored_row *row)
 {
-    if (row == NULL || row->pid < list->after.pid)
+    if (row == NULL || row->partition_id < list->after.partition_id)
         return false;
     struct store_key key = stored_row_key(row);
     return (list->kind.len == 0 || troupe_bytes_equal(list->kind, key.kind)) &&
@@ -96,16 +96,17 @@ int inventory_scan(const struct cluster *c, struct store_request *r)
     if (rows == NULL)
         return store__fail_memory(r);
     if (scan->after.id.len > 0)
-        filter.after = (struct store_key){scan->after.pid, scan->kind, scan->after.id};
+        filter.after = (struct store_key){scan->after.partition_id, scan->kind, scan->after.id};
     for (size_t i = 0; i < c->rows.slots_n; i++) {
         const struct stored_row *row = c->rows.slots[i].row;
-        if (is_asked_for(&filter, row) && rows_has_pid(scan->pids, scan->pids_n, row->pid))
+        if (is_asked_for(&filter, row) &&
+            rows_has_partition_id(scan->partition_ids, scan->partition_ids_n, row->partition_id))
             rows[n++] = row;
     }
     qsort(rows, n, sizeof(struct stored_row *), compare_rows);
     for (size_t i = 0; i < n; i++) {
-        if (!store__add_scanned(r, rows[i]->pid, stored_row_key(rows[i]).id, rows[i]->deleted,
-                                &examined_n))
+        if (!store__add_scanned(r, rows[i]->partition_id, stored_row_key(rows[i]).id,
+                                rows[i]->deleted, &examined_n))
             break;
     }
     free(rows);
@@ -119,7 +120,7 @@ int inventory_purge(struct cluster *c, uint64_t now_ms, struct store_request *r)
     struct store_purge *purge = &r->u.purge;
     const struct cluster_node *own = cluster_find_node(c, purge->name);
     const struct cluster_partition *p =
-        purge->key.pid < c->partitions_n ? &c->partitions[purge->key.pid] : NULL;
+        purge->key.partition_id < c->partitions_n ? &c->partitions[purge->key.partition_id] : NULL;
     purge->found = purge->deleted = purge->blamed = false;
     purge->wake = (struct store_wake){0};
     purge->fenced =

@@ -44,15 +44,17 @@ static bool find_unavailable(const struct cluster *c, const struct cluster_node 
 {
     struct store_claim *claim = &r->u.claim;
     claim->awaited_n = claim->missed_n = 0;
-    for (size_t i = 0; i < claim->pids_n && claim->pids[i] < c->partitions_n; i++) {
-        const struct cluster_partition *p = &c->partitions[claim->pids[i]];
+    for (size_t i = 0; i < claim->partition_ids_n && claim->partition_ids[i] < c->partitions_n;
+         i++) {
+        const struct cluster_partition *p = &c->partitions[claim->partition_ids[i]];
         if (cause_to_take(c, p) == 0 && &c->nodes[p->node] != own &&
-            !store__miss(r, claim->pids[i], p->epoch, troupe_bytes_of(c->nodes[p->node].name)))
+            !store__miss(r, claim->partition_ids[i], p->epoch,
+                         troupe_bytes_of(c->nodes[p->node].name)))
             return false;
         if (claim->impatient || cause_to_take(c, p) == 0 || p->hold <= 0)
             continue;
         struct store_awaited awaited = {
-            .pid = claim->pids[i], .epoch = p->epoch, .hold = (uint64_t)p->hold};
+            .partition_id = claim->partition_ids[i], .epoch = p->epoch, .hold = (uint64_t)p->hold};
         if (!store__await(r, awaited, troupe_bytes_of(c->nodes[p->node].name)))
             return false;
     }
@@ -65,18 +67,20 @@ int partitions_claim(struct cluster *c, uint64_t now_ms, struct store_request *r
     const struct cluster_node *own = cluster_find_run(c, claim->name, claim->generation);
     if (own == NULL)
         return cluster_fail_fenced(r, claim->name, claim->generation);
-    claim->claimed = arena_calloc(r->arena, claim->pids_n, sizeof *claim->claimed);
+    claim->claimed = arena_calloc(r->arena, claim->partition_ids_n, sizeof *claim->claimed);
     if (claim->claimed == NULL || !find_unavailable(c, own, r))
         return store__fail_memory(r);
     claim->claimed_n = 0;
-    for (size_t i = 0; i < claim->pids_n && claim->pids[i] < c->partitions_n; i++) {
-        struct cluster_partition *p = &c->partitions[claim->pids[i]];
+    for (size_t i = 0; i < claim->partition_ids_n && claim->partition_ids[i] < c->partitions_n;
+         i++) {
+        struct cluster_partition *p = &c->partitions[claim->partition_ids[i]];
         bool ours = cluster_is_owned_by(c, p, own, claim->generation);
         int cause = cause_to_take(c, p);
         if (!ours && (cause == 0 || (!claim->impatient && p->hold > 0)))
             continue;
         struct store_claimed *won = &claim->claimed[claim->claimed_n++];
-        *won = (struct store_claimed){.pid = claim->pids[i], .epoch_prev = p->epoch};
+        *won =
+            (struct store_claimed){.partition_id = claim->partition_ids[i], .epoch_prev = p->epoch};
         if (!ours)
             give(c, p, own, (enum store_cause)cause, now_ms);
         won->epoch = p->epoch;
@@ -96,16 +100,17 @@ int partitions_transfer(struct cluster *c, uint64_t now_ms, struct store_request
     t->moved_n = 0;
     const struct cluster_node *to = cluster_find_node(c, t->to);
     bool open = cluster_find_run(c, t->to, t->to_generation) != NULL;
-    for (size_t i = 0; i < t->moves_n && t->moves[i].pid < c->partitions_n; i++) {
+    for (size_t i = 0; i < t->moves_n && t->moves[i].partition_id < c->partitions_n; i++) {
         const struct store_move *move = &t->moves[i];
-        struct cluster_partition *p = &c->partitions[move->pid];
+        struct cluster_partition *p = &c->partitions[move->partition_id];
         bool done = p->epoch > move->epoch && cluster_is_owned_by(c, p, to, t->to_generation);
         bool ours = p->epoch == move->epoch && cluster_is_owned_by(c, p, own, t->generation);
         if (!done && !(ours && open))
             continue;
         if (!done)
             give(c, p, to, t->cause, now_ms);
-        t->moved[t->moved_n++] = (struct store_move){.pid = move->pid, .epoch = p->epoch};
+        t->moved[t->moved_n++] =
+            (struct store_move){.partition_id = move->partition_id, .epoch = p->epoch};
     }
     return 0;
 }
@@ -127,9 +132,9 @@ int partitions_hold(struct cluster *c, struct store_request *r)
         return store__fail_memory(r);
     const struct cluster_node *own = cluster_find_node(c, h->name);
     for (size_t i = 0; own != NULL && i < h->partitions_n; i++) {
-        if (h->partitions[i].pid >= c->partitions_n)
+        if (h->partitions[i].partition_id >= c->partitions_n)
             break;
-        struct cluster_partition *p = &c->partitions[h->partitions[i].pid];
+        struct cluster_partition *p = &c->partitions[h->partitions[i].partition_id];
         h->done[i] = p->epoch == h->partitions[i].epoch && p->node == (uint32_t)(own - c->nodes) &&
                      change_hold(p, h->what);
     }
@@ -143,9 +148,9 @@ int partitions_history(const struct cluster *c, struct store_request *r)
     h->changes = arena_calloc(r->arena, STORE_HISTORY_MAX, sizeof *h->changes);
     if (h->changes == NULL)
         return store__fail_memory(r);
-    if (h->pid >= c->partitions_n)
+    if (h->partition_id >= c->partitions_n)
         return 0;
-    const struct cluster_partition *p = &c->partitions[h->pid];
+    const struct cluster_partition *p = &c->partitions[h->partition_id];
     while (h->changes_n < STORE_HISTORY_MAX && h->changes_n < p->changes_n) {
         uint32_t slot = (p->changes_n - 1 - (uint32_t)h->changes_n) % STORE_HISTORY_MAX;
         const struct cluster_change *from = &p->changes[slot];

@@ -14,7 +14,8 @@ static int compare_rows(const void *a, const void *b)
 
 static bool is_asked_for(const struct store_recent *recent, const struct stored_row *row)
 {
-    if (row == NULL || !rows_has_pid(recent->pids, recent->pids_n, row->pid))
+    if (row == NULL ||
+        !rows_has_partition_id(recent->partition_ids, recent->partition_ids_n, row->partition_id))
         return false;
     struct store_key key = stored_row_key(row);
     return recent->after.kind.len == 0 || rows_compare_keys(&key, &recent->after) > 0;

@@ -13,13 +13,13 @@ enum { SLOTS_MIN = 64 };
  * nodes they say the least: slots are chosen by the low ones. */
 static uint64_t hash_of(const struct store_key *key)
 {
-    return name_hash(key->kind, key->id) + key->pid * UINT64_C(0x9E3779B97F4A7C15);
+    return name_hash(key->kind, key->id) + key->partition_id * UINT64_C(0x9E3779B97F4A7C15);
 }
 
 static bool is_key(const struct stored_row *row, const struct store_key *key)
 {
-    return row->pid == key->pid && row->kind_len == key->kind.len && row->id_len == key->id.len &&
-           memcmp(row->bytes, key->kind.data, key->kind.len) == 0 &&
+    return row->partition_id == key->partition_id && row->kind_len == key->kind.len &&
+           row->id_len == key->id.len && memcmp(row->bytes, key->kind.data, key->kind.len) == 0 &&
            memcmp(row->bytes + row->kind_len, key->id.data, key->id.len) == 0;
 }
 
@@ -87,7 +87,7 @@ struct stored_row *rows_copy(const struct store_row *row, uint64_t now_ms)
         .epoch = row->epoch,
         .version = row->version,
         .saved_at_ms = now_ms,
-        .pid = key->pid,
+        .partition_id = key->partition_id,
         .state_len = (uint32_t)row->state.len,
         .dedup_len = (uint32_t)row->envelope.len,
         .plans_len = (uint32_t)row->plans.len,
@@ -171,8 +171,8 @@ static int compare_bytes(struct troupe_bytes a, struct troupe_bytes b)
 
 int rows_compare_keys(const struct store_key *a, const struct store_key *b)
 {
-    if (a->pid != b->pid)
-        return a->pid < b->pid ? -1 : 1;
+    if (a->partition_id != b->partition_id)
+        return a->partition_id < b->partition_id ? -1 : 1;
     int order = compare_bytes(a->kind, b->kind);
     return order != 0 ? order : compare_bytes(a->id, b->id);
 }
@@ -180,18 +180,21 @@ int rows_compare_keys(const struct store_key *a, const struct store_key *b)
 bool stored_row_copy_key(struct arena *a, const struct stored_row *row, struct store_key *out)
 {
     struct store_key key = stored_row_key(row);
-    *out = (struct store_key){
-        .pid = key.pid, .kind = arena_copy(a, key.kind), .id = arena_copy(a, key.id)};
+    *out = (struct store_key){.partition_id = key.partition_id,
+                              .kind = arena_copy(a, key.kind),
+                              .id = arena_copy(a, key.id)};
     return out->kind.data != NULL && out->id.data != NULL;
 }
 
-static int compare_pids(const void *a, const void *b)
+static int compare_partition_ids(const void *a, const void *b)
 {
-    store_pid x = *(const store_pid *)a, y = *(const store_pid *)b;
+    store_partition_id x = *(const store_partition_id *)a, y = *(const store_partition_id *)b;
     return (x > y) - (x < y);
 }
 
-bool rows_has_pid(const store_pid *pids, size_t pids_n, store_pid pid)
+bool rows_has_partition_id(const store_partition_id *partition_ids, size_t partition_ids_n,
+                           store_partition_id partition_id)
 {
-    return pids_n > 0 && bsearch(&pid, pids, pids_n, sizeof *pids, compare_pids) != NULL;
+    return partition_ids_n > 0 && bsearch(&partition_id, partition_ids, partition_ids_n,
+                                          sizeof *partition_ids, compare_partition_ids) != NULL;
 }

@@ -1,6 +1,7 @@
-/* The entity rows of a cluster: a hash table from (pid, kind, id) to a row, open addressing with
- * linear probing. A slot holds the hash beside the pointer, so that a probe rarely touches a row
- * that is not the one sought. A row that is removed leaves no mark: those behind it move up. */
+/* The entity rows of a cluster: a hash table from (partition id, kind, id) to a row, open
+ * addressing with linear probing. A slot holds the hash beside the pointer, so that a probe rarely
+ * touches a row that is not the one sought. A row that is removed leaves no mark: those behind it
+ * move up. */
 #ifndef TROUPE_STORAGE_MEMORY_ROWS_H
 #define TROUPE_STORAGE_MEMORY_ROWS_H
 
@@ -9,7 +10,7 @@
 /* A row; kind, id, state, dedup and plans follow it in this order. */
 struct stored_row {
     uint64_t epoch, version, saved_at_ms;
-    store_pid pid;
+    store_partition_id partition_id;
     uint32_t state_len, dedup_len, plans_len;
     uint8_t kind_len, id_len;
     bool deleted;
@@ -42,10 +43,12 @@ int rows_clone(const struct rows *from, struct rows *to);
 void rows_close(struct rows *rows);
 
 /* For those who look at all rows: rows_compare_keys gives the order of keys; the next ones return a
- * row's key as a copy (false: out of memory), and whether pid is one of pids, which ascend. */
+ * row's key as a copy (false: out of memory), and whether partition_id is in partition_ids,
+ * which ascend. */
 int rows_compare_keys(const struct store_key *a, const struct store_key *b);
 bool stored_row_copy_key(struct arena *a, const struct stored_row *row, struct store_key *out);
-bool rows_has_pid(const store_pid *pids, size_t pids_n, store_pid pid);
+bool rows_has_partition_id(const store_partition_id *partition_ids, size_t partition_ids_n,
+                           store_partition_id partition_id);
 
 /* Returns whether there is a stored row, and its (epoch, version) is above that of `row`. */
 static inline bool stored_row_is_newer(const struct stored_row *stored, const struct store_row *row)
@@ -70,7 +73,7 @@ static inline bool stored_row_is_same(const struct stored_row *stored, const str
 /* Where the parts of a row are. */
 static inline struct store_key stored_row_key(const struct stored_row *row)
 {
-    return (struct store_key){.pid = row->pid,
+    return (struct store_key){.partition_id = row->partition_id,
                               .kind = troupe_bytes(row->bytes, row->kind_len),
                               .id = troupe_bytes(row->bytes + row->kind_len, row->id_len)};
 }

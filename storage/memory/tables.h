@@ -29,10 +29,10 @@ struct tables_note {
 struct tables {
     struct tables_map maps[TABLES_MAPS_MAX];
     uint32_t maps_n;
-    struct rows states;    /* the application's rows; pid 0 */
-    struct rows keepers;   /* names that Troupe keeps; pid 0 */
-    struct rows conflicts; /* states that were set aside; pid 0 */
-    struct rows held;      /* names whose keeper is locked; version: by so many; pid 0 */
+    struct rows states;    /* the application's rows; partition id 0 */
+    struct rows keepers;   /* names that Troupe keeps; partition id 0 */
+    struct rows conflicts; /* states that were set aside; partition id 0 */
+    struct rows held;      /* names whose keeper is locked; version: by so many; partition id 0 */
     /* state: why; version: refusals; epoch: when it is due; saved_at_ms: since when. */
     struct rows behind;
     struct tables_note *notes; /* by number */

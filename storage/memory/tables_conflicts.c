@@ -20,7 +20,7 @@ static void record_conflict(struct cluster *c, uint64_t now_ms, const struct sto
     struct store_row kept = *row;
     struct store_row tombstone = {
         .key = row->key, .epoch = row->epoch, .version = row->version + 1, .deleted = true};
-    kept.key.pid = 0;
+    kept.key.partition_id = 0;
     tables_put(&c->tables.conflicts, &kept, now_ms);
     tables_put(&c->rows, &tombstone, now_ms);
     stored_indexes_put(&c->indexes, &tombstone);

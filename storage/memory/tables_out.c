@@ -159,7 +159,8 @@ int tables_behind(const struct cluster *c, uint64_t now_ms, struct store_request
     size_t n = 0;
     for (size_t i = 0; good && i < t->behind.slots_n; i++) {
         const struct stored_row *row = t->behind.slots[i].row;
-        if (row != NULL && row->epoch <= now_ms && rows_has_pid(b->pids, b->pids_n, row->pid) &&
+        if (row != NULL && row->epoch <= now_ms &&
+            rows_has_partition_id(b->partition_ids, b->partition_ids_n, row->partition_id) &&
             tables_map_of(t, stored_row_key(row).kind) != NULL)
             due[n++] = row;
     }

@@ -43,7 +43,7 @@ static struct store_wake_row *tell(struct arena *a, const struct choice *choice,
 static int compare_dues(const struct store_key *a, uint64_t a_due_ms, const struct store_key *b,
                         uint64_t b_due_ms)
 {
-    if (a->pid == b->pid && a_due_ms != b_due_ms)
+    if (a->partition_id == b->partition_id && a_due_ms != b_due_ms)
         return a_due_ms < b_due_ms ? -1 : 1;
     return rows_compare_keys(a, b);
 }
@@ -60,7 +60,8 @@ static bool must_wake(const struct store_request *r, const struct stored_row *ro
 {
     const struct store_wakes *wakes = &r->u.wakes;
     const struct store_wake_row *after = &wakes->after;
-    if (row->wake.due_ms > wakes->until_ms || !rows_has_pid(wakes->pids, wakes->pids_n, row->pid))
+    if (row->wake.due_ms > wakes->until_ms ||
+        !rows_has_partition_id(wakes->partition_ids, wakes->partition_ids_n, row->partition_id))
         return false;
     struct store_key key = stored_row_key(row);
     return after->key.kind.len == 0 ||
@@ -87,7 +88,7 @@ static int by_name(const void *a, const void *b)
 {
     struct store_key x = stored_row_key(*(const struct stored_row *const *)a);
     struct store_key y = stored_row_key(*(const struct stored_row *const *)b);
-    x.pid = y.pid = 0;
+    x.partition_id = y.partition_id = 0;
     return rows_compare_keys(&x, &y);
 }
 
@@ -97,7 +98,7 @@ static bool is_planned(const struct store_request *r, const struct stored_row *r
     struct store_key key = stored_row_key(row);
     if (row->wake.parked_n == 0 && (planned->parked || row->wake.sends_n == 0))
         return false;
-    key.pid = planned->after.pid;
+    key.partition_id = planned->after.partition_id;
     if (planned->after.kind.len > 0 && rows_compare_keys(&key, &planned->after) <= 0)
         return false;
     return (planned->kind.len == 0 || troupe_bytes_equal(planned->kind, key.kind)) &&

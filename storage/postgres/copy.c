@@ -258,12 +258,12 @@ static int end_write(struct copy_side *side)
 static int forget(struct copy_side *side, const struct copy_table *table, int64_t cluster,
                   uint32_t first, uint32_t last)
 {
-    char sql[SQL_BYTES], pids[64] = "";
-    if (table->has_pid)
-        snprintf(pids, sizeof pids, " AND pid BETWEEN %u AND %u", first, last);
+    char sql[SQL_BYTES], partition_ids[64] = "";
+    if (table->has_partition_id)
+        snprintf(partition_ids, sizeof partition_ids, " AND pid BETWEEN %u AND %u", first, last);
     snprintf(sql, sizeof sql,
              PG_READ_COMMITTED "; DELETE FROM troupe.%s WHERE cluster_id = %" PRId64 "%s",
-             table->name, cluster, pids);
+             table->name, cluster, partition_ids);
     return run(side_of(side), sql);
 }
 

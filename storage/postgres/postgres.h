@@ -174,7 +174,7 @@ struct pg_held {
     /* The session that has kept the run's lock from the last save; "": none. */
     char lock_holder[PG_TEXT_BYTES];
     bool runs_locked;  /* a session has kept a run's lock from the last TRANSACT */
-    uint64_t epochs[]; /* by pid; 0: not known to be ours */
+    uint64_t epochs[]; /* by partition; 0: not known to be ours */
 };
 
 /* See hang.c. */
@@ -454,7 +454,7 @@ int pg_save_fenced_result(const struct pg_store *s, struct store_request *r,
 void pg_save_rows_params(const struct store_save *save, struct pg_params *p);
 /* Returns whether the next attempt of a SAVE writes its rows by INSERT ... ON CONFLICT. */
 bool pg_save_upserts(const struct pg_store *s, const struct store_request *r);
-/* The arrays of troupe.save_rows from p_pids to p_dedups. */
+/* The arrays of troupe.save_rows from p_partition_ids to p_dedups. */
 void pg_add_rows(const struct store_save *save, struct pg_params *p);
 /* The first five arguments of troupe.save_own. */
 void pg_add_own_fence(const struct pg_store *s, const struct store_save *save, struct pg_params *p);

@@ -252,12 +252,12 @@ static int forget(struct copy_side *side, const struct copy_table *table, int64_
     struct sqlite_side *s = side_of(side);
     char sql[SQL_BYTES];
     snprintf(sql, sizeof sql, "DELETE FROM %s%s WHERE cluster_id = ?1%s", copy_sqlite_prefix(table),
-             table->name, table->has_pid ? " AND pid BETWEEN ?2 AND ?3" : "");
+             table->name, table->has_partition_id ? " AND pid BETWEEN ?2 AND ?3" : "");
     sqlite3_stmt *q = prepare(s, sql);
     if (q == NULL)
         return s->request.error;
     sqlite3_bind_int64(q, 1, cluster);
-    if (table->has_pid) {
+    if (table->has_partition_id) {
         sqlite3_bind_int64(q, 2, first);
         sqlite3_bind_int64(q, 3, last);
     }

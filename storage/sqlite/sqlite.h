@@ -120,8 +120,8 @@ int sqlite__read_deaths(struct sqlite_connection *c, struct store_request *r);
 #define APPLIED_DROPPED UINT64_MAX
 struct section;
 
-int sqlite__find_applied(struct sqlite_connection *c, struct store_request *r, store_pid pid,
-                         uint64_t number, uint64_t *applied);
+int sqlite__find_applied(struct sqlite_connection *c, struct store_request *r,
+                         store_partition_id partition_id, uint64_t number, uint64_t *applied);
 /* Checks a row that has a section, and sets row->gap. Unless there is a gap or `only_checks`,
  * applies its changes. */
 int sqlite__save_collections(struct sqlite_connection *c, struct store_request *r,
@@ -154,7 +154,8 @@ int sqlite__check_active(struct sqlite_connection *c, struct store_request *r, c
 /* Wall time in ms: the store's clock, as all its users are on this machine. */
 uint64_t sqlite__now_ms(void);
 /* The error for a partition row that makes no sense. */
-int sqlite__fail_partition(struct sqlite_connection *c, struct store_request *r, store_pid pid);
+int sqlite__fail_partition(struct sqlite_connection *c, struct store_request *r,
+                           store_partition_id partition_id);
 /* All nodes at which a statement stands, one after the other; the statement is reset. */
 int sqlite__read_nodes(struct sqlite_connection *c, struct store_request *r, sqlite3_stmt *s,
                        struct store_node **nodes, size_t *nodes_n);

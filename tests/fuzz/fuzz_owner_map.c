@@ -48,10 +48,10 @@ static void check_sound(struct owner_map *m)
     answer(m, &copy, &at_m, &at_copy);
     INVARIANT(!at_copy.any && owner_map_hash(&copy) == owner_map_hash(m));
     answer(&copy, m, &at_copy, &none);
-    for (uint32_t pid = 0; pid < PARTITIONS; pid++) {
-        struct owner owner = owner_map_get(m, pid);
+    for (uint32_t partition_id = 0; partition_id < PARTITIONS; partition_id++) {
+        struct owner owner = owner_map_get(m, partition_id);
         named += owner.name.len != 0;
-        owner_map_set(&told, pid, owner.name, owner.epoch);
+        owner_map_set(&told, partition_id, owner.name, owner.epoch);
     }
     INVARIANT(owner_map_hash(&told) == owner_map_hash(m));
     for (uint32_t i = 0; i < NAMES_MAX; i++)
@@ -77,15 +77,16 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     struct owner_map_diff diff;
     uint64_t before[PARTITIONS];
     const char *why = NULL;
-    for (uint32_t pid = 0; pid < PARTITIONS; pid++) {
-        before[pid] = pid % 5;
-        owner_map_set(&m, pid, troupe_bytes_of(pid % 3 == 0 ? "a" : "b"), before[pid]);
+    for (uint32_t partition_id = 0; partition_id < PARTITIONS; partition_id++) {
+        before[partition_id] = partition_id % 5;
+        owner_map_set(&m, partition_id, troupe_bytes_of(partition_id % 3 == 0 ? "a" : "b"),
+                      before[partition_id]);
     }
     int rc = owner_map_apply(&m, troupe_bytes(data, size), &diff, &why);
     INVARIANT(rc == 0 || ((rc == TROUPE_EMALFORMED || rc == TROUPE_ELIMIT) && why != NULL));
     INVARIANT(rc == 0 || !diff.any);
-    for (uint32_t pid; (pid = owner_map_next_change(&m)) != OWNER_MAP_NONE;)
-        INVARIANT(owner_map_get(&m, pid).epoch >= before[pid]);
+    for (uint32_t partition_id; (partition_id = owner_map_next_change(&m)) != OWNER_MAP_NONE;)
+        INVARIANT(owner_map_get(&m, partition_id).epoch >= before[partition_id]);
     check_news(&m);
     check_sound(&m);
     owner_map_close(&m);

@@ -42,12 +42,12 @@ static void answer_register(struct store_request *r)
 static int answer_claim(struct store_request *r)
 {
     struct store_claim *c = &r->u.claim;
-    c->claimed = arena_calloc(r->arena, c->pids_n, sizeof *c->claimed);
+    c->claimed = arena_calloc(r->arena, c->partition_ids_n, sizeof *c->claimed);
     if (c->claimed == NULL)
         return TROUPE_ENOMEM;
-    for (size_t i = 0; i < c->pids_n; i++)
-        c->claimed[i] = (struct store_claimed){.pid = c->pids[i], .epoch = 1};
-    c->claimed_n = c->pids_n;
+    for (size_t i = 0; i < c->partition_ids_n; i++)
+        c->claimed[i] = (struct store_claimed){.partition_id = c->partition_ids[i], .epoch = 1};
+    c->claimed_n = c->partition_ids_n;
     return 0;
 }
 

@@ -55,7 +55,7 @@ void commits_close(struct world *w)
 
 static struct commit *find(const struct world *w, uint64_t run_number, const struct store_key *key)
 {
-    struct commit *c = w->commits->partitions[key->pid];
+    struct commit *c = w->commits->partitions[key->partition_id];
     while (c != NULL && !(c->run->number == run_number && troupe_bytes_equal(c->key.id, key->id) &&
                           troupe_bytes_equal(c->key.kind, key->kind)))
         c = c->next;
@@ -86,11 +86,11 @@ static void hear(const struct run *run, const struct store_key *key, struct hear
     if (c == NULL) {
         c = arena_alloc(&cs->arena, sizeof *c);
         INVARIANT(c != NULL);
-        *c = (struct commit){
-            .next = cs->partitions[key->pid],
-            .run = run,
-            .key = {key->pid, arena_copy(&cs->arena, key->kind), arena_copy(&cs->arena, key->id)}};
-        cs->partitions[key->pid] = c;
+        *c = (struct commit){.next = cs->partitions[key->partition_id],
+                             .run = run,
+                             .key = {key->partition_id, arena_copy(&cs->arena, key->kind),
+                                     arena_copy(&cs->arena, key->id)}};
+        cs->partitions[key->partition_id] = c;
     }
     if (c->heard.at_ns == 0) {
         c->next_heard = cs->heard;
@@ -178,9 +178,10 @@ static void confirm_all(const struct run *run)
     struct world *w = run->node->w;
     for (struct commit **at = &w->commits->heard, *c; (c = *at) != NULL;) {
         const struct entity *e = c->run == run ? peek_entity(run->rt, &c->key) : NULL;
-        bool knows = c->run == run && (!c->heard.is_remote ||
-                                       (e != NULL && e->saved == c->heard.version &&
-                                        peek_own_epoch(run->rt, c->key.pid) == c->heard.epoch));
+        bool knows =
+            c->run == run && (!c->heard.is_remote ||
+                              (e != NULL && e->saved == c->heard.version &&
+                               peek_own_epoch(run->rt, c->key.partition_id) == c->heard.epoch));
         if (knows)
             confirm(w, c);
         if (knows || c->run->dead ||
@@ -196,8 +197,8 @@ static void confirm_all(const struct run *run)
 /* An older commit is on the standby, so its row can be missing only for another reason. */
 void commits_fail_over(struct world *w)
 {
-    for (uint32_t pid = 0; pid < PARTITIONS; pid++) {
-        for (struct commit *c = w->commits->partitions[pid]; c != NULL; c = c->next) {
+    for (uint32_t partition_id = 0; partition_id < PARTITIONS; partition_id++) {
+        for (struct commit *c = w->commits->partitions[partition_id]; c != NULL; c = c->next) {
             if (c->at_ns >= failover_kept_ns(w))
                 check_lost(w, c);
         }
@@ -249,8 +250,8 @@ static void check_reports(const struct run *run)
 {
     struct world *w = run->node->w;
     w->commits->awaits_report = false;
-    for (uint32_t pid = 0; pid < PARTITIONS; pid++) {
-        for (struct commit *c = w->commits->partitions[pid]; c != NULL; c = c->next) {
+    for (uint32_t partition_id = 0; partition_id < PARTITIONS; partition_id++) {
+        for (struct commit *c = w->commits->partitions[partition_id]; c != NULL; c = c->next) {
             if (c->lost_timeline == 0 || c->is_reported || c->is_inherited || c->run->dead)
                 continue;
             if (c->run == run && run->timeline >= c->lost_timeline)
@@ -283,8 +284,8 @@ void commits_answered(const struct run *run, const struct store_key *key)
 void commits_noticed(const struct run *run)
 {
     const struct world *w = run->node->w;
-    for (uint32_t pid = 0; pid < PARTITIONS && w->timeline == 0; pid++) {
-        for (struct commit *c = w->commits->partitions[pid]; c != NULL; c = c->next) {
+    for (uint32_t partition_id = 0; partition_id < PARTITIONS && w->timeline == 0; partition_id++) {
+        for (struct commit *c = w->commits->partitions[partition_id]; c != NULL; c = c->next) {
             if (c->run != run || !c->is_in_memory)
                 continue;
             const struct entity *e = peek_entity(run->rt, &c->key);

@@ -113,12 +113,13 @@ static bool may_not_have_come(const struct world *w, const struct owner *owner)
  * it was handed over, its giver should have told, with everything in it. */
 static void claimed_again(struct world *w, const struct run *run, const struct store_claimed *c)
 {
-    struct owner *owner = &w->owners[c->pid];
+    struct owner *owner = &w->owners[c->partition_id];
     if (owner->run_number != run->number)
-        world_fail(w, "partition %u is said to be %s's already", c->pid, run->node->client);
+        world_fail(w, "partition %u is said to be %s's already", c->partition_id,
+                   run->node->client);
     if (excuse_if(w, EXCUSE_HANDOVER, may_not_have_come(w, owner)))
         may_lose(w, owner);
-    failover_claimed_again(w, run, c->pid);
+    failover_claimed_again(w, run, c->partition_id);
 }
 
 static struct run *find_owner(const struct world *w, const struct owner *owner)
@@ -131,39 +132,40 @@ static struct run *find_owner(const struct world *w, const struct owner *owner)
 
 /* Returns whether the run agreed to the handover before it lacked a kind. The giver repeats a
  * handover whose commit a failover has lost. */
-static bool has_accepted(struct world *w, const struct run *run, uint32_t pid)
+static bool has_accepted(struct world *w, const struct run *run, uint32_t partition_id)
 {
-    uint64_t on = run->accepted_on[pid];
-    return run->accepted[pid] || excuse_if(w, EXCUSE_OLD_OWNER, on != 0 && on <= w->timeline);
+    uint64_t on = run->accepted_on[partition_id];
+    return run->accepted[partition_id] ||
+           excuse_if(w, EXCUSE_OLD_OWNER, on != 0 && on <= w->timeline);
 }
 
 /* claim: NULL if it is a transfer. */
 static void change_owner(struct world *w, const struct store_claimed *c, struct run *run,
                          const struct store_claim *claim)
 {
-    uint32_t pid = c->pid;
+    uint32_t partition_id = c->partition_id;
     uint64_t epoch = c->epoch;
     bool anew = claim != NULL;
-    struct owner *owner = &w->owners[pid];
+    struct owner *owner = &w->owners[partition_id];
     if (epoch <= owner->epoch_max)
-        world_fail(w, "partition %u gets epoch %" PRIu64 ", and had %" PRIu64 " before", pid, epoch,
-                   owner->epoch_max);
+        world_fail(w, "partition %u gets epoch %" PRIu64 ", and had %" PRIu64 " before",
+                   partition_id, epoch, owner->epoch_max);
     /* A node gives away again the partitions that an earlier run of it has left, and those whose
      * giver has died during the handover: only a claim tells it whether these are its own. A
      * handover that it has agreed to cannot be called off, however late the store commits it; nor
      * can a claim that it has sent. */
-    bool agreed = anew ? run->asked_ns <= run->lacks_ns : has_accepted(w, run, pid);
-    run->accepted[pid] = false;
-    run->accepted_on[pid] = agreed && !anew ? w->timeline + 1 : 0;
+    bool agreed = anew ? run->asked_ns <= run->lacks_ns : has_accepted(w, run, partition_id);
+    run->accepted[partition_id] = false;
+    run->accepted_on[partition_id] = agreed && !anew ? w->timeline + 1 : 0;
     if (run->lacks_ns != 0 && !agreed && owner->node != run->node->index &&
-        !peek_is_orphan(run->rt, pid) && w->now_ns - run->lacks_ns > LACKS_MS * WORLD_MS)
+        !peek_is_orphan(run->rt, partition_id) && w->now_ns - run->lacks_ns > LACKS_MS * WORLD_MS)
         world_fail(w,
                    "%s takes partition %u, and has said %" PRIu64
                    " ms ago that it takes none, for want of a kind",
-                   run->node->client, pid, (w->now_ns - run->lacks_ns) / WORLD_MS);
+                   run->node->client, partition_id, (w->now_ns - run->lacks_ns) / WORLD_MS);
     if (w->trace_all)
-        world_trace(w, "partition %u: from n%u (run %" PRIu64 ") to n%u (run %" PRIu64 ") %s", pid,
-                    owner->node, owner->run_number, run->node->index, run->number,
+        world_trace(w, "partition %u: from n%u (run %" PRIu64 ") to n%u (run %" PRIu64 ") %s",
+                    partition_id, owner->node, owner->run_number, run->node->index, run->number,
                     anew ? "by a claim" : "by a transfer");
     /* What it had itself, it has kept. */
     bool had = (owner->undone ? owner->waiter : owner->run_number) == run->number &&
@@ -171,13 +173,13 @@ static void change_owner(struct world *w, const struct store_claimed *c, struct 
     bool loses =
         anew && promises_claimed(w, find_owner(w, owner), claim, c, had) && owner->epoch > 0;
     if (!anew)
-        promises_moved(w, pid);
+        promises_moved(w, partition_id);
     if (loses)
         may_lose(w, owner);
     if (w->callers != NULL)
-        callers_moved(w, pid, run->node->index, anew, loses);
+        callers_moved(w, partition_id, run->node->index, anew, loses);
     if (anew)
-        failover_claimed(w, run, pid);
+        failover_claimed(w, run, partition_id);
     owner->before[owner->before_n % OWNERS_BEFORE].run_number = owner->run_number;
     owner->before[owner->before_n++ % OWNERS_BEFORE].until_ns = w->now_ns;
     if (owner->run_number == run->number)
@@ -220,10 +222,11 @@ static void transferred(struct world *w, const struct store_transfer *t)
     struct run *to = judge_find_run(w, t->to, t->to_generation);
     uint64_t n = 0;
     for (size_t i = 0; i < t->moved_n; i++) {
-        if (t->moved[i].epoch == w->owners[t->moved[i].pid].epoch)
+        if (t->moved[i].epoch == w->owners[t->moved[i].partition_id].epoch)
             continue;
         INVARIANT(to != NULL);
-        const struct store_claimed moved = {.pid = t->moved[i].pid, .epoch = t->moved[i].epoch};
+        const struct store_claimed moved = {.partition_id = t->moved[i].partition_id,
+                                            .epoch = t->moved[i].epoch};
         change_owner(w, &moved, to, NULL);
         n++;
     }
@@ -274,8 +277,8 @@ static void judge_row(struct world *w, const struct run *run, const struct store
         world_fail(w,
                    "ledger/%.*s (partition %u): what %s (run %" PRIu64
                    ") saves forgets what was committed before",
-                   (int)key->id.len, (const char *)key->id.data, key->pid, run->node->client,
-                   run->number);
+                   (int)key->id.len, (const char *)key->id.data, key->partition_id,
+                   run->node->client, run->number);
 }
 
 /* Fails the scenario if a scripted handler has seen a broken promise. */
@@ -305,10 +308,10 @@ static void saved(struct world *w, const struct run *run, const struct store_sav
         world_trace(w,
                     "%s saves partition %u %.*s version %" PRIu64 ", %zu bytes ending %" PRIu64
                     ": now %" PRIu64 " of %" PRIu64 ", %zu bytes",
-                    run->node->client, save->rows[i].key.pid, (int)save->rows[i].key.id.len,
-                    (const char *)save->rows[i].key.id.data, save->rows[i].version,
-                    save->rows[i].state.len, last_token(save->rows[i].state), row->version,
-                    row->epoch, row->state.len);
+                    run->node->client, save->rows[i].key.partition_id,
+                    (int)save->rows[i].key.id.len, (const char *)save->rows[i].key.id.data,
+                    save->rows[i].version, save->rows[i].state.len, last_token(save->rows[i].state),
+                    row->version, row->epoch, row->state.len);
     }
     /* The store may have sorted the rows: they are found again by their place in memory. */
     for (size_t i = 0; i < save->rows_n; i++) {
@@ -319,7 +322,7 @@ static void saved(struct world *w, const struct run *run, const struct store_sav
                 judge_row(w, run, key, &before->load.u.load.rows[k], now);
         }
         judge_complaint(w, &row->key, now);
-        struct owner *owner = &w->owners[row->key.pid];
+        struct owner *owner = &w->owners[row->key.partition_id];
         if (row->epoch == owner->epoch) /* it knows that it has been given it */
             owner->given_by = 0;
         if (w->callers != NULL)
@@ -347,7 +350,7 @@ static void judge_grouped_row(struct world *w, const struct run *run,
     const struct store_load *after = &w->judge->after.load.u.load;
     const struct store_row *row = &t->rows[i];
     const struct store_run *named = &t->runs[row->run];
-    const struct owner *owner = &w->owners[row->key.pid];
+    const struct owner *owner = &w->owners[row->key.partition_id];
     bool written = t->groups[row->group].outcome == STORE_GROUP_WRITTEN;
     bool is_there = has_numbers_of(after, i, row);
     const char *flaw = NULL;
@@ -386,7 +389,7 @@ static void transacted(struct world *w, const struct run *run, const struct stor
     for (size_t i = 0; i < t->groups_n; i++) {
         const struct store_row *fenced = judge_own_fenced_row(t, i);
         if (fenced != NULL)
-            failover_fenced(w, run, fenced->key.pid);
+            failover_fenced(w, run, fenced->key.partition_id);
         w->stats.resolved += t->resolves;
         w->stats.found += t->groups[i].outcome == STORE_GROUP_FOUND;
     }
@@ -504,9 +507,10 @@ void judge_executed(struct run *run, const struct runtime_request *request, uint
         const struct rpc_result *result = &request->reply.results[i];
         if (!is_an_entity(call) || result->status != TROUPE_OK || !peek_executed(request, i))
             continue;
-        uint32_t pid = name_partition(name_hash(call->kind, call->id), PARTITION_BITS);
-        const struct owner *owner = &w->owners[pid];
-        const struct store_key key = {.pid = pid, .kind = call->kind, .id = call->id};
+        uint32_t partition_id = name_partition(name_hash(call->kind, call->id), PARTITION_BITS);
+        const struct owner *owner = &w->owners[partition_id];
+        const struct store_key key = {
+            .partition_id = partition_id, .kind = call->kind, .id = call->id};
         bool owns = owner->run_number == run->number && !run->ended;
         promises_made(run, &key, result, owns && (n == 1 || owner->since_ns < since_ns));
         if (owns) {
@@ -516,7 +520,8 @@ void judge_executed(struct run *run, const struct runtime_request *request, uint
             continue;
         }
         if (excuse_if(w, EXCUSE_CLONE, run->robbed) ||
-            excuse_if(w, EXCUSE_OLD_OWNER, failover_admits(w, run, pid, request->rpc->client)))
+            excuse_if(w, EXCUSE_OLD_OWNER,
+                      failover_admits(w, run, partition_id, request->rpc->client)))
             continue;
         /* The answers of a batch leave together, with the last of them. A transaction does not keep
          * an entity locked that it only reads, so that entity can move before the answer. */
@@ -532,7 +537,7 @@ void judge_executed(struct run *run, const struct runtime_request *request, uint
                    "that of %s (run %" PRIu64 ")%s",
                    run->node->client, run->number, (int)call->kind.len,
                    (const char *)call->kind.data, (int)call->id.len, (const char *)call->id.data,
-                   pid, w->nodes[owner->node].client, owner->run_number,
+                   partition_id, w->nodes[owner->node].client, owner->run_number,
                    run->ended ? ", and its lease has ended" : "");
     }
 }
@@ -554,7 +559,7 @@ static bool add_loss(struct history *h, uint64_t at_ns)
 
 void judge_key(struct world *w, struct key *key)
 {
-    const struct owner *owner = &w->owners[key->pid];
+    const struct owner *owner = &w->owners[key->partition_id];
     struct history *h = &key->history;
     uint64_t kept = owner->claims_n < CLAIMS_KEPT ? owner->claims_n : CLAIMS_KEPT;
     for (uint64_t i = owner->claims_n - kept; i < owner->claims_n; i++) {
@@ -578,6 +583,6 @@ void judge_key(struct world *w, struct key *key)
         if (!w->failed)
             w->failed_history = *h;
         world_fail(w, "ledger/%s (partition %u): no order of its calls explains their answers",
-                   key->id, key->pid);
+                   key->id, key->partition_id);
     }
 }

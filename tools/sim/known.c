@@ -37,7 +37,7 @@ struct known *known_get(struct known_all *all, const struct troupe_kind *kind,
     e->kind = kind;
     e->id = arena_copy(&all->arena, id);
     e->hash = hash;
-    e->pid = name_partition(hash, PARTITION_BITS);
+    e->partition_id = name_partition(hash, PARTITION_BITS);
     e->next_in_bucket = *bucket;
     *bucket = e;
     *all->last = e;
@@ -50,7 +50,8 @@ void known_promise(struct world *w, struct known *e, uint64_t version)
 {
     struct arena arena;
     struct store_row row;
-    struct store_key key = {.pid = e->pid, .kind = troupe_bytes_of(e->kind->name), .id = e->id};
+    struct store_key key = {
+        .partition_id = e->partition_id, .kind = troupe_bytes_of(e->kind->name), .id = e->id};
     if (version <= e->promised)
         return;
     e->promised = version;

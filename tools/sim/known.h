@@ -21,7 +21,7 @@ struct known {
     const struct troupe_kind *kind;
     struct troupe_bytes id; /* with a NUL behind it */
     uint64_t hash;
-    uint32_t pid;
+    uint32_t partition_id;
     uint64_t promised; /* the highest version that was acknowledged as durable */
     struct known_state now, before;
     bool is_seen;      /* ending.c has its state */

@@ -19,7 +19,7 @@ static struct watched {
     struct ack {
         const struct noted *entity;
         uint64_t hash, version;
-        uint32_t pid;
+        uint32_t partition_id;
     } acks[ACKS_MAX];
 } watched[NODES_MAX];
 
@@ -32,11 +32,11 @@ void losses_start(const struct run *run)
 }
 
 /* Stops watching the entity with this hash, or the whole partition if the hash is 0. */
-static void settle(const struct entities *es, uint32_t pid, uint64_t hash)
+static void settle(const struct entities *es, uint32_t partition_id, uint64_t hash)
 {
     for (struct watched *of = watched; of < watched + world->nodes_n; of++) {
         for (uint32_t i = of->n; of->run_number == es->self->config.incarnation && i-- > 0;) {
-            if (of->acks[i].pid == pid && (hash == 0 || of->acks[i].hash == hash))
+            if (of->acks[i].partition_id == partition_id && (hash == 0 || of->acks[i].hash == hash))
                 of->acks[i] = of->acks[--of->n];
         }
     }
@@ -44,7 +44,7 @@ static void settle(const struct entities *es, uint32_t pid, uint64_t hash)
 
 WRAP(void, losses__add, (struct entities * es, const struct entity *e, enum troupe_stop_reason why))
 {
-    settle(es, entity__pid(es, e), e->hash);
+    settle(es, entity__partition_id(es, e), e->hash);
     __real_losses__add(es, e, why);
 }
 
@@ -52,15 +52,15 @@ WRAP(void, losses__reverted, (struct entities * es, const struct store_key *key)
 {
     if (world->mutant == MUTANT_REVERT_UNREPORTED)
         return;
-    settle(es, key->pid, name_hash(key->kind, key->id));
+    settle(es, key->partition_id, name_hash(key->kind, key->id));
     commits_reported(world, es->self->config.incarnation, key);
     __real_losses__reverted(es, key);
 }
 
-WRAP(void, partition_drop_moved, (struct entities * es, uint32_t pid))
+WRAP(void, partition_drop_moved, (struct entities * es, uint32_t partition_id))
 {
-    settle(es, pid, 0);
-    __real_partition_drop_moved(es, pid);
+    settle(es, partition_id, 0);
+    __real_partition_drop_moved(es, partition_id);
 }
 
 static void note_ack(const struct run *run, const struct rpc_call *call, uint64_t version)
@@ -68,15 +68,15 @@ static void note_ack(const struct run *run, const struct rpc_call *call, uint64_
     struct watched *of = &watched[run->node->index];
     uint64_t hash = name_hash(call->kind, call->id);
     struct store_key key = {
-        .pid = name_partition(hash, PARTITION_BITS), .kind = call->kind, .id = call->id};
+        .partition_id = name_partition(hash, PARTITION_BITS), .kind = call->kind, .id = call->id};
     const struct noted *e = promises_note(run->node->w, &key);
     uint32_t i = 0;
     while (i < of->n && of->acks[i].entity != e)
         i++;
-    if (e == NULL || i == ACKS_MAX || !peek_owns(run->rt, key.pid) ||
+    if (e == NULL || i == ACKS_MAX || !peek_owns(run->rt, key.partition_id) ||
         peek_version(run->rt, &key) < version)
         return;
-    of->acks[i] = (struct ack){e, hash, version, key.pid};
+    of->acks[i] = (struct ack){e, hash, version, key.partition_id};
     of->n += i == of->n;
 }
 

@@ -330,10 +330,10 @@ static void note_lack(struct run *run)
 {
     struct world *w = run->node->w;
     run->lacks_ns = w->now_ns;
-    for (uint32_t pid = 0; pid < PARTITIONS; pid++) {
-        run->accepted[pid] = peek_is_coming(run->rt, pid);
+    for (uint32_t partition_id = 0; partition_id < PARTITIONS; partition_id++) {
+        run->accepted[partition_id] = peek_is_coming(run->rt, partition_id);
         for (const struct run *giver = w->runs; giver != NULL; giver = giver->next)
-            run->accepted[pid] |= peek_is_giving(giver->rt, pid, run->rt);
+            run->accepted[partition_id] |= peek_is_giving(giver->rt, partition_id, run->rt);
     }
 }
 

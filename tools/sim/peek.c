@@ -15,7 +15,7 @@ struct entity *peek_entity(const struct runtime *rt, const struct store_key *key
     for (size_t i = 0; rt != NULL && i < rt->kinds.n; i++) {
         if (!troupe_bytes_equal(rt->kinds.all[i].name, key->kind))
             continue;
-        struct entity *e = table_find(&rt->entities.partitions[key->pid],
+        struct entity *e = table_find(&rt->entities.partitions[key->partition_id],
                                       name_hash(key->kind, key->id), (uint8_t)i, key->id);
         return e == NULL || e->state == NULL ? NULL : e;
     }
@@ -77,14 +77,14 @@ uint32_t peek_ring_size(const struct runtime *rt)
     return members_ring_is_settled(&rt->members) ? ring_members(&rt->members.ring) : 0;
 }
 
-bool peek_should_own(const struct runtime *rt, uint32_t pid)
+bool peek_should_own(const struct runtime *rt, uint32_t partition_id)
 {
-    return members_is_mine(&rt->members, pid);
+    return members_is_mine(&rt->members, partition_id);
 }
 
-bool peek_owns(const struct runtime *rt, uint32_t pid)
+bool peek_owns(const struct runtime *rt, uint32_t partition_id)
 {
-    return rt != NULL && ownership_is_owned(&rt->ownership, pid);
+    return rt != NULL && ownership_is_owned(&rt->ownership, partition_id);
 }
 
 bool peek_executed(const struct runtime_request *request, size_t call)
@@ -109,9 +109,9 @@ size_t peek_wrong_owners(const struct runtime *rt, const char *from, const char 
     int rc = owner_map_init(&wrong, rt->self.config.partitions, 1);
     INVARIANT(rc == 0);
     owner_map_set_audience(&wrong, 3, 1);
-    for (uint32_t pid = 0; pid < rt->self.config.partitions; pid++) {
-        if (epochs[pid] > 0)
-            owner_map_set(&wrong, pid, troupe_bytes_of(owner), epochs[pid]);
+    for (uint32_t partition_id = 0; partition_id < rt->self.config.partitions; partition_id++) {
+        if (epochs[partition_id] > 0)
+            owner_map_set(&wrong, partition_id, troupe_bytes_of(owner), epochs[partition_id]);
     }
     size_t len = owner_map_put_news(&wrong, payload, sizeof payload);
     owner_map_close(&wrong);
@@ -123,11 +123,12 @@ size_t peek_wrong_owners(const struct runtime *rt, const char *from, const char 
     return gossip_encode_header(&frame, out, size);
 }
 
-uint64_t peek_epoch(const struct runtime *rt, uint32_t pid)
+uint64_t peek_epoch(const struct runtime *rt, uint32_t partition_id)
 {
-    uint64_t map =
-        members_is_on(&rt->members) ? owner_map_get(&rt->ownership_part.owner_map, pid).epoch : 0;
-    uint64_t known = rt->ownership.entries[pid].epoch;
+    uint64_t map = members_is_on(&rt->members)
+                       ? owner_map_get(&rt->ownership_part.owner_map, partition_id).epoch
+                       : 0;
+    uint64_t known = rt->ownership.entries[partition_id].epoch;
     return map > known ? map : known;
 }
 
@@ -145,9 +146,9 @@ bool peek_has_messages(const struct runtime *rt)
     return !calls_are_delivered(&rt->calls);
 }
 
-bool peek_is_orphan(const struct runtime *rt, uint32_t pid)
+bool peek_is_orphan(const struct runtime *rt, uint32_t partition_id)
 {
-    return rt != NULL && rt->ownership.entries[pid].orphan != ORPHAN_NONE;
+    return rt != NULL && rt->ownership.entries[partition_id].orphan != ORPHAN_NONE;
 }
 
 bool peek_stops_without_lease(const struct runtime *rt)
@@ -155,12 +156,12 @@ bool peek_stops_without_lease(const struct runtime *rt)
     return rt->self.phase == RUNTIME_STOPPING && !rt->lease.held;
 }
 
-bool peek_is_coming(const struct runtime *rt, uint32_t pid)
+bool peek_is_coming(const struct runtime *rt, uint32_t partition_id)
 {
-    return rt->ownership.entries[pid].coming;
+    return rt->ownership.entries[partition_id].coming;
 }
 
-bool peek_is_giving(const struct runtime *giver, uint32_t pid, const struct runtime *taker)
+bool peek_is_giving(const struct runtime *giver, uint32_t partition_id, const struct runtime *taker)
 {
     for (uint32_t i = 0; giver != NULL && i < HANDOFFS_MAX; i++) {
         const struct handoff *h = handoff_at(&giver->handoffs, i);
@@ -168,17 +169,17 @@ bool peek_is_giving(const struct runtime *giver, uint32_t pid, const struct runt
             strcmp(members_node(&giver->members, h->node)->name, taker->self.config.name) != 0)
             continue;
         for (uint32_t k = 0; k < h->moves_n; k++) {
-            if (h->moves[k].pid == pid)
+            if (h->moves[k].partition_id == partition_id)
                 return true;
         }
     }
     return false;
 }
 
-uint64_t peek_own_epoch(const struct runtime *rt, uint32_t pid)
+uint64_t peek_own_epoch(const struct runtime *rt, uint32_t partition_id)
 {
-    const struct ownership_entry *entry = &rt->ownership.entries[pid];
-    return ownership_is_held(&rt->ownership, pid) ? entry->epoch : entry->kept;
+    const struct ownership_entry *entry = &rt->ownership.entries[partition_id];
+    return ownership_is_held(&rt->ownership, partition_id) ? entry->epoch : entry->kept;
 }
 
 void peek_age_changes(struct runtime *rt, uint32_t seconds)

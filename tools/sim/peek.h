@@ -34,9 +34,9 @@ bool peek_is_eviction_slot(const struct runtime *rt, const struct store_slot *sl
 /* Returns the size of the node's ring, or 0 while the ring is out of date. */
 uint32_t peek_ring_size(const struct runtime *rt);
 /* Returns whether the node's ring assigns the partition to the node itself. */
-bool peek_should_own(const struct runtime *rt, uint32_t pid);
+bool peek_should_own(const struct runtime *rt, uint32_t partition_id);
 /* It serves the partition. */
-bool peek_owns(const struct runtime *rt, uint32_t pid);
+bool peek_owns(const struct runtime *rt, uint32_t partition_id);
 /* Breaks it: whatever the clocks have done, they are taken to have done it before the renewal that
  * is on its way was sent. */
 void peek_forget_jump(struct runtime *rt, struct runtime_time now);
@@ -45,7 +45,7 @@ void peek_forget_jump(struct runtime *rt, struct runtime_time now);
 size_t peek_wrong_owners(const struct runtime *rt, const char *from, const char *owner,
                          const uint64_t *epochs, uint8_t *out, size_t size);
 /* The highest epoch of a partition that the run has heard of. */
-uint64_t peek_epoch(const struct runtime *rt, uint32_t pid);
+uint64_t peek_epoch(const struct runtime *rt, uint32_t partition_id);
 
 /* Returns whether the node has an attempt, a slot in use or a queued task. */
 bool peek_has_tasks(const struct runtime *rt);
@@ -54,16 +54,17 @@ bool peek_has_messages(const struct runtime *rt);
 
 /* Returns whether the partition was being handed to the node when its giver fell silent. rt may be
  * NULL. */
-bool peek_is_orphan(const struct runtime *rt, uint32_t pid);
+bool peek_is_orphan(const struct runtime *rt, uint32_t partition_id);
 /* Returns whether the node is stopping and knows that its lease has ended. */
 bool peek_stops_without_lease(const struct runtime *rt);
 /* Returns whether the node has agreed to take the partition, and does not know the outcome yet. */
-bool peek_is_coming(const struct runtime *rt, uint32_t pid);
+bool peek_is_coming(const struct runtime *rt, uint32_t partition_id);
 /* Returns whether `giver` is committing a handover of the partition that `taker` has agreed to. */
-bool peek_is_giving(const struct runtime *giver, uint32_t pid, const struct runtime *taker);
+bool peek_is_giving(const struct runtime *giver, uint32_t partition_id,
+                    const struct runtime *taker);
 
 /* Returns the epoch under which the run has the partition's entities; 0: it has none. */
-uint64_t peek_own_epoch(const struct runtime *rt, uint32_t pid);
+uint64_t peek_own_epoch(const struct runtime *rt, uint32_t partition_id);
 
 /* Advances the clock by which the run forgets applied changes of collections. */
 void peek_age_changes(struct runtime *rt, uint32_t seconds);

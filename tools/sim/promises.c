@@ -29,8 +29,9 @@ void promises_open(struct world *w)
 
 void promises_close(struct world *w)
 {
-    for (uint32_t pid = 0; w->promises != NULL && pid < PARTITIONS; pid++) {
-        for (struct noted *e = w->promises->partitions[pid], *next; e != NULL; e = next) {
+    for (uint32_t partition_id = 0; w->promises != NULL && partition_id < PARTITIONS;
+         partition_id++) {
+        for (struct noted *e = w->promises->partitions[partition_id], *next; e != NULL; e = next) {
             next = e->next;
             free(e);
         }
@@ -49,7 +50,7 @@ struct noted *promises_note(struct world *w, const struct store_key *key)
         !(is_kind(key, "ledger") || is_kind(key, "slate") || is_kind(key, "journal") ||
           is_kind(key, "wallet")))
         return NULL;
-    struct noted **first = &w->promises->partitions[key->pid], *e = *first;
+    struct noted **first = &w->promises->partitions[key->partition_id], *e = *first;
     while (e != NULL && !troupe_bytes_equal(e->key.id, key->id)) /* the kinds' ids differ */
         e = e->next;
     if (e != NULL)
@@ -58,8 +59,9 @@ struct noted *promises_note(struct world *w, const struct store_key *key)
     INVARIANT(e != NULL && key->id.len < sizeof e->id);
     memcpy(e->kind, key->kind.data, key->kind.len);
     memcpy(e->id, key->id.data, key->id.len);
-    e->key = (struct store_key){
-        .pid = key->pid, .kind = troupe_bytes_of(e->kind), .id = troupe_bytes_of(e->id)};
+    e->key = (struct store_key){.partition_id = key->partition_id,
+                                .kind = troupe_bytes_of(e->kind),
+                                .id = troupe_bytes_of(e->id)};
     e->next = *first;
     *first = e;
     return e;
@@ -81,7 +83,7 @@ void promises_committed(struct world *w, const struct store_request *r)
 {
     for (size_t i = 0; w->promises != NULL && r->op == STORE_CLAIM && i < r->u.claim.awaited_n;
          i++) {
-        bool *awaited = &w->promises->awaited[r->u.claim.awaited[i].pid];
+        bool *awaited = &w->promises->awaited[r->u.claim.awaited[i].partition_id];
         w->stats.awaited += !*awaited;
         *awaited = true;
     }
@@ -96,10 +98,11 @@ void promises_made(struct run *run, const struct store_key *key, const struct rp
     struct noted *e = promises_note(w, key);
     if (e == NULL)
         return;
-    bool robbed = run->robbed && (run->ended || w->owners[key->pid].run_number != run->number);
+    bool robbed =
+        run->robbed && (run->ended || w->owners[key->partition_id].run_number != run->number);
     if (excuse_if(w, EXCUSE_CLONE, robbed) ||
         excuse_if(w, EXCUSE_OLD_OWNER, failover_is_shaking(w))) {
-        w->owners[key->pid].unsure_ns = w->now_ns;
+        w->owners[key->partition_id].unsure_ns = w->now_ns;
         return;
     }
     if (!as_owner || result->ack == TROUPE_ACK_DURABLE || result->version == 0)
@@ -135,46 +138,48 @@ static void check_lost(struct world *w, const struct noted *e, enum loss why)
                    "%s/%s (partition %u): version %" PRIu64
                    " was acknowledged from memory by run %" PRIu64
                    ", and the partition gets another owner without it",
-                   e->kind, e->id, e->key.pid, e->memory, w->owners[e->key.pid].run_number);
+                   e->kind, e->id, e->key.partition_id, e->memory,
+                   w->owners[e->key.partition_id].run_number);
 }
 
 bool promises_claimed(struct world *w, const struct run *from, const struct store_claim *claim,
                       const struct store_claimed *c, bool kept)
 {
-    struct owner *owner = &w->owners[c->pid];
+    struct owner *owner = &w->owners[c->partition_id];
     if (w->promises == NULL || from == NULL)
         return !kept;
-    enum loss memory = trails_loss(from, c->pid, claim->impatient);
+    enum loss memory = trails_loss(from, c->partition_id, claim->impatient);
     /* Replies about which a failover has left doubt are no promises; the histories have them. */
     bool unsure = failover_is_shaking(w) || owner->unsure_ns >= owner->since_ns;
-    for (struct noted *e = w->promises->partitions[c->pid]; !kept && e != NULL; e = e->next) {
+    for (struct noted *e = w->promises->partitions[c->partition_id]; !kept && e != NULL;
+         e = e->next) {
         check_lost(w, e, memory == LOSS_NONE && is_blamed(from, e) ? LOSS_BLAMED : memory);
         e->memory = 0;
     }
-    w->promises->awaited[c->pid] = false;
-    w->promises->epochs_before[c->pid] = c->epoch_prev;
+    w->promises->awaited[c->partition_id] = false;
+    w->promises->epochs_before[c->partition_id] = c->epoch_prev;
     return !kept && (memory != LOSS_NONE || excuse_if(w, EXCUSE_OLD_OWNER, unsure));
 }
 
-void promises_moved(struct world *w, uint32_t pid)
+void promises_moved(struct world *w, uint32_t partition_id)
 {
     if (w->promises == NULL)
         return;
-    for (struct noted *e = w->promises->partitions[pid]; e != NULL; e = e->next) {
+    for (struct noted *e = w->promises->partitions[partition_id]; e != NULL; e = e->next) {
         /* No trail has the change on the way: the giver's is fenced, the taker's not written. */
         check_lost(w, e, LOSS_NONE);
         e->memory = 0;
     }
-    w->promises->awaited[pid] = false;
+    w->promises->awaited[partition_id] = false;
 }
 
 void promises_fail_over(struct world *w)
 {
     if (w->promises == NULL)
         return;
-    for (uint32_t pid = 0; pid < PARTITIONS; pid++) {
-        w->owners[pid].unsure_ns = w->now_ns;
-        for (struct noted *e = w->promises->partitions[pid]; e != NULL; e = e->next) {
+    for (uint32_t partition_id = 0; partition_id < PARTITIONS; partition_id++) {
+        w->owners[partition_id].unsure_ns = w->now_ns;
+        for (struct noted *e = w->promises->partitions[partition_id]; e != NULL; e = e->next) {
             w->stats.lost[LOSS_FAILOVER] +=
                 excuse_if(w, EXCUSE_COMMITS, !is_stored(w, e, e->memory));
             e->memory = 0;

@@ -55,7 +55,7 @@ void promises_made(struct run *run, const struct store_key *key, const struct rp
 bool promises_claimed(struct world *w, const struct run *from, const struct store_claim *claim,
                       const struct store_claimed *c, bool kept);
 /* Checks a transfer, before the partition has its new owner. */
-void promises_moved(struct world *w, uint32_t pid);
+void promises_moved(struct world *w, uint32_t partition_id);
 /* Counts the partitions whose claim waits for a hold. */
 void promises_committed(struct world *w, const struct store_request *request);
 void promises_fail_over(struct world *w);

@@ -61,7 +61,8 @@ static void sight(struct world *w, const struct store_key *key, uint64_t epoch, 
 void records_told(const struct entities *es, const struct entity *e)
 {
     const struct kind *k = &es->kinds->all[e->kind];
-    const struct store_key key = {entity__pid(es, e), k->name, troupe_bytes(e->id, e->id_len)};
+    const struct store_key key = {entity__partition_id(es, e), k->name,
+                                  troupe_bytes(e->id, e->id_len)};
     struct world *w = the_run == NULL ? NULL : the_run->node->w;
     if (w == NULL || e->state == NULL || e->undecided || e->version == 0 ||
         promises_note(w, &key) == NULL)
@@ -71,14 +72,14 @@ void records_told(const struct entities *es, const struct entity *e)
     struct troupe_buffer state = {.arena = &arena, .max = STORE_STATE_BYTES_MAX};
     int rc = e->tombstone || e->absent ? 0 : k->def->save(NULL, e->state, &state);
     INVARIANT(rc == 0);
-    sight(w, &key, es->ownership->entries[key.pid].epoch, e->version,
+    sight(w, &key, es->ownership->entries[key.partition_id].epoch, e->version,
           troupe_bytes(state.data, state.len));
     arena_close(&arena);
 }
 
 static struct store_key key_of(const struct record *r)
 {
-    return (struct store_key){.pid = r->pid, .kind = r->kind, .id = r->id};
+    return (struct store_key){.partition_id = r->partition_id, .kind = r->kind, .id = r->id};
 }
 
 /* ---- windows of request ids ---- */

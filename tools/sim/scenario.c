@@ -58,12 +58,12 @@ static uint64_t pauses_end_ns(const struct world *w)
     return end;
 }
 
-bool scenario_is_served(const struct world *w, uint32_t pid)
+bool scenario_is_served(const struct world *w, uint32_t partition_id)
 {
-    const struct owner *owner = &w->owners[pid];
+    const struct owner *owner = &w->owners[partition_id];
     const struct run *run = w->nodes[owner->node].run;
     return run != NULL && run->number == owner->run_number && !run->ended &&
-           peek_owns(run->rt, pid);
+           peek_owns(run->rt, partition_id);
 }
 
 /* Returns whether all unserved partitions are held by a dead recovery, and a node has started too
@@ -77,10 +77,10 @@ static bool is_watching_dead_holds(const struct world *w)
         const struct run *run = w->nodes[i].run;
         recent |= run != NULL && w->now_ns < run->started_ns + DEAD_HOLD_S * WORLD_S;
     }
-    for (uint32_t pid = 0; pid < PARTITIONS; pid++) {
-        if (scenario_is_served(w, pid))
+    for (uint32_t partition_id = 0; partition_id < PARTITIONS; partition_id++) {
+        if (scenario_is_served(w, partition_id))
             continue;
-        if (!trails_died_holding(w, pid))
+        if (!trails_died_holding(w, partition_id))
             return false;
         held = true;
     }
@@ -98,11 +98,11 @@ static bool is_calm(struct world *w, char why[64])
                  n->run == NULL ? "down" : "up", n->run == NULL ? -1 : (int)n->run->fx.phase);
         return false;
     }
-    for (uint32_t pid = 0; pid < PARTITIONS; pid++) {
-        const struct owner *owner = &w->owners[pid];
-        if (scenario_is_served(w, pid))
+    for (uint32_t partition_id = 0; partition_id < PARTITIONS; partition_id++) {
+        const struct owner *owner = &w->owners[partition_id];
+        if (scenario_is_served(w, partition_id))
             continue;
-        snprintf(why, 64, "partition %u is not served (%s, run %" PRIu64 ")", pid,
+        snprintf(why, 64, "partition %u is not served (%s, run %" PRIu64 ")", partition_id,
                  w->nodes[owner->node].client, owner->run_number);
         return false;
     }

@@ -212,7 +212,7 @@ struct owner {
 
 /* The row of an entity whose clients must account for lost commits. */
 struct watch {
-    uint32_t pid;
+    uint32_t partition_id;
     bool behind; /* a failover has taken the row back, and no node has saved it since */
     uint64_t lost_version, lost_ns; /* the version that is missing; the time of the last loss */
     uint8_t *lost;                  /* the state that is missing; a copy */
@@ -222,7 +222,7 @@ struct watch {
 /* ---- clients ---- */
 
 struct key {
-    uint32_t number, pid, out;
+    uint32_t number, partition_id, out;
     char id[16];
     uint64_t born_ns, last_value;
     struct history history; /* its losses: of commits only, until it is judged */
@@ -550,18 +550,19 @@ void failover_saved(struct world *w, const struct run *run, const struct store_k
                     const struct store_row *now, bool applied, bool rescue);
 /* A request has taken effect on a deposed server. */
 void failover_stray(struct world *w, struct run *run, const struct store_request *request);
-void failover_fenced(struct world *w, const struct run *run, uint32_t pid);
+void failover_fenced(struct world *w, const struct run *run, uint32_t partition_id);
 void failover_loaded(struct world *w, const struct run *run, const struct store_load *load);
 /* Notes a claim whose answer is lost. After a failover, epochs are not consecutive. So the repeated
  * claim cannot rule out another owner in between, and the run drops the partition's entities. */
 void failover_unheard(struct world *w, const struct run *run, const struct store_claim *claim);
-void failover_claimed_again(struct world *w, const struct run *run, uint32_t pid);
+void failover_claimed_again(struct world *w, const struct run *run, uint32_t partition_id);
 /* Notes a claim that takes effect, before the partition has its new owner. */
-void failover_claimed(struct world *w, const struct run *run, uint32_t pid);
+void failover_claimed(struct world *w, const struct run *run, uint32_t partition_id);
 /* A request takes effect in the name of this generation: whether it is that run's. */
 void failover_acted(struct world *w, const struct run *run, uint64_t generation);
 /* A run that is not the partition's owner by the store lets an answer out; whether it may. */
-bool failover_admits(struct world *w, const struct run *run, uint32_t pid, uint64_t client);
+bool failover_admits(struct world *w, const struct run *run, uint32_t partition_id,
+                     uint64_t client);
 /* Returns whether a node may still act by what a failover has lost. */
 bool failover_is_shaking(const struct world *w);
 
@@ -612,7 +613,7 @@ void faults_restart(struct world *w);
 /* Opens the world and tells the scenario of a seed; false: a promise was broken. */
 bool scenario_tell(struct world *w, const struct world_options *options);
 /* Returns whether the run that the store names as the owner serves the partition. */
-bool scenario_is_served(const struct world *w, uint32_t pid);
+bool scenario_is_served(const struct world *w, uint32_t partition_id);
 /* Starts what is down, and waits until all nodes serve all partitions. */
 void scenario_wait_for_calm(struct world *w);
 

@@ -29,7 +29,8 @@ bool roles__answer_early(struct entities *es, struct message *m)
     if (k->def->policy != NULL && message_payload(m).len > 0)
         return false;
     describe_policy(k, &reply);
-    struct entity *e = table_find(&es->partitions[m->pid], m->hash, m->kind, message_id(m));
+    struct entity *e =
+        table_find(&es->partitions[m->partition_id], m->hash, m->kind, message_id(m));
     if (e != NULL && e->phase == ENTITY_ACTIVE && k->def->policy != NULL) {
         entity__use(es, e);
         reply.stamp = roles__stamp(es, e);

@@ -71,8 +71,8 @@ static void pause_read(const struct entities *es, struct read *r)
 /* Returns the entity if it still waits for the read, else NULL. */
 static struct entity *find_entity(const struct entities *es, const struct read *r)
 {
-    uint32_t pid = name_partition(r->hash, es->self->partition_bits);
-    struct entity *e = table_find(&es->partitions[pid], r->hash, r->kind, r->id);
+    uint32_t partition_id = name_partition(r->hash, es->self->partition_bits);
+    struct entity *e = table_find(&es->partitions[partition_id], r->hash, r->kind, r->id);
     return e != NULL && e->phase == ENTITY_ACTIVE && r->query.reader->waits(e, &r->query) ? e
                                                                                           : NULL;
 }
@@ -85,7 +85,7 @@ static struct collection *find_collection(const struct entity *e, const struct r
 static bool page_is_valid(const struct entities *es, const struct entity *e, const struct read *r)
 {
     return entity__entries(e) != NULL && entity__entries(e)->serial == r->serial &&
-           partition__stood(es, entity__pid(es, e), r->epoch, r->sent_ns);
+           partition__stood(es, entity__partition_id(es, e), r->epoch, r->sent_ns);
 }
 
 static void fail(struct read *r, enum troupe_status status, const char *why)
@@ -190,14 +190,14 @@ static void ask_store(struct entities *es, const struct entity *e, struct collec
         return;
     struct store_range *range = &b->ranges[b->n++];
     *range = page_wanted(&r->page, c);
-    range->pid = entity__pid(es, e);
+    range->partition_id = entity__partition_id(es, e);
     b->bytes += r->alone ? BATCH_BYTES : range->bytes_max;
     r->reads_ahead = r->query.reader->uses_cache && !collection_is_log(c) && !r->alone &&
                      r->page.answers_n == 0 && !is_reading_ahead(es->entries->reads, r) &&
                      cache_plan_ahead(&c->cache, range, &r->page.arena, range + 1);
     if (r->reads_ahead)
         b->bytes += b->ranges[b->n++].bytes_max;
-    r->epoch = es->ownership->entries[range->pid].epoch;
+    r->epoch = es->ownership->entries[range->partition_id].epoch;
     r->serial = e->extra->entries->serial;
     r->sent_ns = es->fx->now.mono_ns;
     r->floor = c->floor;

@@ -148,8 +148,8 @@ bool breaker__refuses(struct entities *es, struct message *m)
 void breaker__stop(struct entities *es)
 {
     es->breaker_stops = false;
-    for (uint32_t pid = 0; pid < es->self->config.partitions; pid++) {
-        const struct table *t = &es->partitions[pid];
+    for (uint32_t partition_id = 0; partition_id < es->self->config.partitions; partition_id++) {
+        const struct table *t = &es->partitions[partition_id];
         for (uint32_t i = 0; i < table_slots(t); i++) {
             struct entity *e = t->slots[i];
             if (e != NULL && es->kinds->all[e->kind].breaker.stops)

@@ -50,8 +50,9 @@ size_t entities_list_quarantined(const struct entities *es, struct quarantined *
 {
     size_t n = 0, seen = 0;
     uint64_t now = es->fx->now.mono_ns;
-    for (uint32_t pid = 0; pid < es->self->config.partitions && seen < es->quarantined_n; pid++) {
-        const struct table *t = &es->partitions[pid];
+    for (uint32_t partition_id = 0;
+         partition_id < es->self->config.partitions && seen < es->quarantined_n; partition_id++) {
+        const struct table *t = &es->partitions[partition_id];
         for (uint32_t i = 0; i < table_slots(t) && n < max; i++) {
             const struct entity *e = t->slots[i];
             if (e == NULL || e->phase != ENTITY_QUARANTINED)

@@ -77,7 +77,7 @@ void entity__start(struct entities *es, struct entity *e, const struct store_row
                    uint64_t purged)
 {
     INVARIANT(e->phase == ENTITY_LOADING && e->state == NULL);
-    INVARIANT((partition__waits(es, entity__pid(es, e)) & WAIT_LEASE) == 0);
+    INVARIANT((partition__waits(es, entity__partition_id(es, e)) & WAIT_LEASE) == 0);
     struct troupe_ctx ctx;
     bool is_new = row == NULL || row->deleted, warm = e->warm;
     uint64_t used_ns = e->used_ns;
@@ -146,7 +146,7 @@ bool entity__build(struct entities *es, uint8_t kind, uint64_t hash,
     struct entity *e = evict__is_full(es) ? NULL : entity__new(es, kind, hash, id);
     if (e == NULL)
         return false;
-    INVARIANT(!ownership_is_held(es->ownership, entity__pid(es, e)));
+    INVARIANT(!ownership_is_held(es->ownership, entity__partition_id(es, e)));
     entity__dequeue(e); /* not to be loaded */
     struct troupe_ctx ctx;
     struct snapshot s = {.state = {from->state.data, from->state.len},

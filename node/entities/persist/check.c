@@ -11,8 +11,8 @@ static bool is_alive(const struct entity *e)
 static struct entity *find(const struct entities *es, const struct store_key *key)
 {
     uint8_t kind = (uint8_t)(kinds_named(es->kinds, key->kind) - es->kinds->all);
-    struct entity *e =
-        table_find(&es->partitions[key->pid], name_hash(key->kind, key->id), kind, key->id);
+    struct entity *e = table_find(&es->partitions[key->partition_id], name_hash(key->kind, key->id),
+                                  kind, key->id);
     return is_alive(e) ? e : NULL;
 }
 
@@ -21,7 +21,7 @@ void check__confirmed(struct entities *es, uint8_t kind, const struct store_row 
     const struct confirmed_row confirmed = {.epoch = row->epoch,
                                             .version = row->version,
                                             .at_ns = es->fx->now.mono_ns,
-                                            .pid = row->key.pid,
+                                            .partition_id = row->key.partition_id,
                                             .kind = kind,
                                             .is_purge = is_purge};
     es->check->is_unsure |= !confirmed_add(&es->check->confirmed, &confirmed, row->key.id);
@@ -36,15 +36,15 @@ static void report(struct entities *es, uint8_t kind, const struct store_key *ke
     publish__notify(es, kind, key->id, TOPIC_RESET);
     /* The stored row may have plans that are due again. */
     UPCALL(es->fx->upcalls, must_wake, key, es->fx->now.wall_ms);
-    ownership_note_loss(es->ownership, key->pid);
+    ownership_note_loss(es->ownership, key->partition_id);
 }
 
 void check__revert(struct entities *es, struct entity *e)
 {
-    const struct store_key key = {entity__pid(es, e), es->kinds->all[e->kind].name,
+    const struct store_key key = {entity__partition_id(es, e), es->kinds->all[e->kind].name,
                                   troupe_bytes(e->id, e->id_len)};
     report(es, e->kind, &key);
-    versions__lose(es, key.pid, es->ownership->entries[key.pid].kept, e->version);
+    versions__lose(es, key.partition_id, es->ownership->entries[key.partition_id].kept, e->version);
     e->acked = false; /* the report covers its unsaved changes too */
     entity__drop(es, e, true);
 }
@@ -102,7 +102,7 @@ static size_t list_commits(const struct entities *es, struct store_key *keys)
     size_t n = 0;
     for (; n < es->self->config.load_keys_max && c->rows_done_n + n < c->rows_n; n++) {
         const struct confirmed_row *row = c->rows[c->rows_done_n + n];
-        keys[n] = (struct store_key){row->pid, es->kinds->all[row->kind].name,
+        keys[n] = (struct store_key){row->partition_id, es->kinds->all[row->kind].name,
                                      troupe_bytes(row->id, row->id_len)};
     }
     return n;
@@ -119,7 +119,7 @@ static void compare_commit(struct entities *es, const struct store_load *load, s
         return;
     }
     struct entity *e = find(es, &load->keys[i]);
-    versions__lose(es, row->pid, row->epoch, row->version);
+    versions__lose(es, row->partition_id, row->epoch, row->version);
     if (e != NULL)
         check__revert(es, e);
     else
@@ -133,9 +133,9 @@ static void begin_entities(struct entities *es)
 {
     es->check->phase = CHECK_ENTITIES;
     es->check->is_unsure = false;
-    es->check->pid = 0;
-    for (uint32_t pid = 0; pid < es->self->config.partitions; pid++) {
-        const struct table *t = &es->partitions[pid];
+    es->check->partition_id = 0;
+    for (uint32_t partition_id = 0; partition_id < es->self->config.partitions; partition_id++) {
+        const struct table *t = &es->partitions[partition_id];
         for (uint32_t i = 0; i < table_slots(t); i++) {
             if (is_alive(t->slots[i]))
                 t->slots[i]->unchecked = !t->slots[i]->table_backed;
@@ -148,8 +148,8 @@ static size_t list_entities(struct entities *es, struct store_key *keys, uint8_t
 {
     struct check *c = es->check;
     size_t n = 0;
-    for (; c->pid < es->self->config.partitions; c->pid++) {
-        const struct table *t = &es->partitions[c->pid];
+    for (; c->partition_id < es->self->config.partitions; c->partition_id++) {
+        const struct table *t = &es->partitions[c->partition_id];
         for (uint32_t left = table_slots(t); left > 0; left--, c->next_slot++) {
             const struct entity *e = t->slots[c->next_slot & t->mask];
             if (e == NULL || !e->unchecked)
@@ -157,7 +157,7 @@ static size_t list_entities(struct entities *es, struct store_key *keys, uint8_t
             if (n == es->self->config.load_keys_max)
                 return n;
             c->bases[n] = entity__base(e);
-            keys[n++] = (struct store_key){c->pid, es->kinds->all[e->kind].name,
+            keys[n++] = (struct store_key){c->partition_id, es->kinds->all[e->kind].name,
                                            troupe_bytes(memcpy(ids, e->id, e->id_len), e->id_len)};
             ids += e->id_len;
         }
@@ -169,7 +169,7 @@ static size_t list_entities(struct entities *es, struct store_key *keys, uint8_t
  * with its partition, and the store has lost nothing. */
 static bool is_overtaken(const struct entities *es, const struct store_load *load, size_t i)
 {
-    const struct ownership_entry *partition = &es->ownership->entries[load->keys[i].pid];
+    const struct ownership_entry *partition = &es->ownership->entries[load->keys[i].partition_id];
     const struct store_mark *mark = load->marks == NULL ? NULL : load->marks[i];
     uint64_t epoch = load->found[i] ? load->rows[i].epoch : mark != NULL ? mark->epoch : 0;
     return !partition->coming && partition->kept != 0 && epoch > partition->kept;
@@ -216,8 +216,8 @@ static void end(struct entities *es)
             "the database has lost commits: their entities have returned to the stored state",
             "entities", log_number(lost, c->lost_n), "ms", ms, NULL);
     /* Any reply that is still here may depend on one of them. */
-    for (uint32_t pid = 0; pid < es->self->config.partitions; pid++)
-        ownership_note_loss(es->ownership, pid);
+    for (uint32_t partition_id = 0; partition_id < es->self->config.partitions; partition_id++)
+        ownership_note_loss(es->ownership, partition_id);
 }
 
 /* Asks for the next rows, or else moves to the next phase. */
@@ -264,7 +264,7 @@ static void answered(void *owner, struct store_slot *slot)
     const struct store_load *load = &request->u.load;
     if (request->error != 0 && !batch_size__is_refused(request)) {
         slot_failed(es->fx, slot);
-        c->pid = load->keys[0].pid;
+        c->partition_id = load->keys[0].partition_id;
         return;
     }
     slot_worked(slot);
@@ -281,8 +281,8 @@ static void answered(void *owner, struct store_slot *slot)
 
 void entities_failed_over(struct entities *es)
 {
-    for (uint32_t pid = 0; pid < es->self->config.partitions; pid++) {
-        const struct table *t = &es->partitions[pid];
+    for (uint32_t partition_id = 0; partition_id < es->self->config.partitions; partition_id++) {
+        const struct table *t = &es->partitions[partition_id];
         for (uint32_t i = 0; i < table_slots(t); i++) {
             if (is_alive(t->slots[i]))
                 entity__failed_over(es, t->slots[i]);

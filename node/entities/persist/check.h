@@ -36,7 +36,7 @@ struct check {
     size_t rows_n, rows_done_n;
 
     /* CHECK_ENTITIES */
-    uint32_t pid;             /* no earlier partition has an unchecked entity */
+    uint32_t partition_id;    /* no earlier partition has an unchecked entity */
     uint32_t next_slot;       /* where the search of a partition's table begins; it wraps around */
     struct store_base *bases; /* of the request's keys, when it was made */
 };

@@ -110,7 +110,7 @@ void save__committed(struct entities *es, struct entity *e, const struct store_r
 static void row_lost(struct entities *es, struct store_row *row)
 {
     struct entity *e = row->data;
-    ownership_note_loss(es->ownership, row->key.pid);
+    ownership_note_loss(es->ownership, row->key.partition_id);
     e->unsure = true;
     if (e->phase != ENTITY_ACTIVE && e->phase != ENTITY_STOPPING) {
         settle(es, e);
@@ -161,10 +161,10 @@ static void row_has_gap(struct entities *es, const struct save_batch *b, struct 
     }
 }
 
-static bool is_fenced(const struct store_save *save, uint32_t pid)
+static bool is_fenced(const struct store_save *save, uint32_t partition_id)
 {
     for (size_t i = 0; i < save->fenced_n; i++) {
-        if (save->fenced[i] == pid)
+        if (save->fenced[i] == partition_id)
             return true;
     }
     return false;
@@ -180,18 +180,19 @@ static void rows_fenced(struct entities *es, struct save_batch *b, struct store_
     bool uncertain = b->uncertain_n > b->done_n;
     for (uint32_t i = 0; i < n; i++) {
         struct entity *e = rows[i].data;
-        if (!is_fenced(save, rows[i].key.pid))
+        if (!is_fenced(save, rows[i].key.partition_id))
             continue;
         e->unsure |= uncertain;
         settle(es, e);
     }
     for (size_t i = 0; i < save->fenced_n; i++) {
-        uint32_t pid = save->fenced[i];
+        uint32_t partition_id = save->fenced[i];
         uint64_t epoch = 0;
         for (uint32_t r = 0; r < n; r++)
-            epoch = rows[r].key.pid == pid ? rows[r].epoch : epoch;
-        if (ownership_is_held(es->ownership, pid) && es->ownership->entries[pid].epoch == epoch)
-            UPCALL(es->fx->upcalls, fenced, pid, uncertain);
+            epoch = rows[r].key.partition_id == partition_id ? rows[r].epoch : epoch;
+        if (ownership_is_held(es->ownership, partition_id) &&
+            es->ownership->entries[partition_id].epoch == epoch)
+            UPCALL(es->fx->upcalls, fenced, partition_id, uncertain);
     }
 }
 
@@ -280,7 +281,7 @@ static void rows_applied(struct entities *es, struct save_batch *b)
     const struct store_save *save = &b->request.u.save;
     struct store_row *rows = b->rows + b->done_n;
     for (uint32_t i = 0; i < b->part_n; i++) {
-        if (save->fenced_n > 0 && is_fenced(save, rows[i].key.pid))
+        if (save->fenced_n > 0 && is_fenced(save, rows[i].key.partition_id))
             continue;
         if (rows[i].tables != STORE_TABLES_NOTHING && rows[i].locked_by == NULL && !rows[i].gap)
             rows_warning__update(rows[i].data, rows[i].behind);

@@ -16,7 +16,7 @@ struct confirmed_row {
     struct confirmed_row *earlier;
     uint64_t number; /* counts the rows of the list */
     uint64_t epoch, version, at_ns;
-    store_pid pid;
+    store_partition_id partition_id;
     uint8_t kind, id_len;
     bool is_purge; /* the commit removed the row of that version, and left a mark */
     uint8_t id[];

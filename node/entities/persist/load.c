@@ -54,15 +54,16 @@ static uint32_t load_fill(struct entities *es, struct load_batch *b)
     struct entity *e;
     while (n < es->load_batch_size && (e = entity__pop(&es->load_queue)) != NULL) {
         INVARIANT(e->phase == ENTITY_LOADING && e->io == IO_NONE && e->saving == 0);
-        uint32_t pid = entity__pid(es, e);
-        if (entity__abandon(es, e) || !ownership_is_owned(es->ownership, pid) ||
+        uint32_t partition_id = entity__partition_id(es, e);
+        if (entity__abandon(es, e) || !ownership_is_owned(es->ownership, partition_id) ||
             load_is_held(es, e))
             continue;
         e->io = IO_LOAD;
         b->entities[n] = e;
-        b->epochs[n] = es->ownership->entries[pid].epoch;
-        b->keys[n] = (struct store_key){
-            .pid = pid, .kind = es->kinds->all[e->kind].name, .id = {e->id, e->id_len}};
+        b->epochs[n] = es->ownership->entries[partition_id].epoch;
+        b->keys[n] = (struct store_key){.partition_id = partition_id,
+                                        .kind = es->kinds->all[e->kind].name,
+                                        .id = {e->id, e->id_len}};
         n++;
     }
     return n;
@@ -209,7 +210,8 @@ static void loaded(struct entities *es, struct entity *e, const struct store_row
         return;
     if (mark != NULL && entity__extra(e) != NULL)
         e->extra->purged_ms = mark->at_ms;
-    bool marked = mark != NULL && mark->epoch >= es->ownership->entries[entity__pid(es, e)].epoch;
+    bool marked =
+        mark != NULL && mark->epoch >= es->ownership->entries[entity__partition_id(es, e)].epoch;
     if (blame == NULL || !blame__holds(es, e, blame))
         entity__start(es, e, row, marked ? mark->version : 0);
 }
@@ -256,8 +258,8 @@ static void start_some(struct entities *es, struct load_batch *b)
         e->io = IO_NONE;
         es->rows_loaded_n += load->found[i];
         bool stands = es->self->phase == RUNTIME_SERVING &&
-                      ownership_is_owned(es->ownership, b->keys[at].pid) &&
-                      partition__stood(es, b->keys[at].pid, b->epochs[at], b->sent_ns);
+                      ownership_is_owned(es->ownership, b->keys[at].partition_id) &&
+                      partition__stood(es, b->keys[at].partition_id, b->epochs[at], b->sent_ns);
         if (e->phase != ENTITY_DROPPED && !stands)
             load_again(es, e);
         else

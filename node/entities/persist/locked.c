@@ -76,8 +76,8 @@ uint64_t entities_locked_ms(const struct entities *es)
 
 const char *entities_why_locked(const struct entities *es, const struct message *m)
 {
-    const struct entity *e =
-        es->locked.n == 0 ? NULL
-                          : table_find(&es->partitions[m->pid], m->hash, m->kind, message_id(m));
+    const struct entity *e = es->locked.n == 0 ? NULL
+                                               : table_find(&es->partitions[m->partition_id],
+                                                            m->hash, m->kind, message_id(m));
     return e != NULL && e->locked ? es->locked.by : NULL;
 }

@@ -219,8 +219,8 @@ struct warm {
 
     /* The partitions of the query in flight, or those that the last query did not finish. The next
      * query continues after the key `after`, whose bytes are in after_bytes. */
-    store_pid pids[WARM_PIDS_MAX];
-    uint32_t pids_n;
+    store_partition_id partition_ids[WARM_PARTITION_IDS_MAX];
+    uint32_t partition_ids_n;
     struct store_key after;
     uint8_t after_bytes[NAME_KIND_BYTES_MAX + NAME_ID_BYTES_MAX];
 

@@ -53,7 +53,7 @@ int save__capture(struct entities *es, struct entity *e, struct arena *arena, st
 {
     struct snapshot s;
     /* The key also names a row that fails. */
-    row->key = (struct store_key){entity__pid(es, e), es->kinds->all[e->kind].name,
+    row->key = (struct store_key){entity__partition_id(es, e), es->kinds->all[e->kind].name,
                                   troupe_bytes(e->id, e->id_len)};
     int rc = snapshot_take(es, e, SNAPSHOT_SAVE, arena, &s, why, why_bytes);
     if (rc != 0)
@@ -98,10 +98,11 @@ static void save_fill(struct entities *es, struct save_batch *b)
     while (b->rows_n < es->self->config.save_rows_max && bytes < bytes_max &&
            !takes_long(es, b, began_ns) && (e = next_entity(es, b)) != NULL) {
         INVARIANT(e->saving == 0 && !entity__is_clean(e));
-        uint32_t pid = entity__pid(es, e);
+        uint32_t partition_id = entity__partition_id(es, e);
         if (e->undecided)
             continue; /* the transaction writes the row, or queues the entity again */
-        if (!ownership_is_held(es->ownership, pid) || es->ownership->entries[pid].going)
+        if (!ownership_is_held(es->ownership, partition_id) ||
+            es->ownership->entries[partition_id].going)
             continue; /* waits, in no queue, for its partition to be won again or dropped */
         char why[160];
         struct store_row *row = &b->rows[b->rows_n];

@@ -34,24 +34,24 @@ void warm__close(struct entities *es)
 
 /* ---- beginning and ending ---- */
 
-void entities_warm(struct entities *es, uint32_t pid)
+void entities_warm(struct entities *es, uint32_t partition_id)
 {
     struct warm *w = es->warm;
-    if (es->self->config.warm_off || w->wanted[pid])
+    if (es->self->config.warm_off || w->wanted[partition_id])
         return;
-    w->wanted[pid] = true;
+    w->wanted[partition_id] = true;
     w->wanted_n++;
 }
 
 static bool has_work(const struct warm *w)
 {
-    return w->wanted_n > 0 || w->pids_n > 0 || w->found_at < w->found_n;
+    return w->wanted_n > 0 || w->partition_ids_n > 0 || w->found_at < w->found_n;
 }
 
 uint32_t warm__partitions(const struct entities *es)
 {
     const struct warm *w = es->warm;
-    uint32_t n = w->wanted_n + w->pids_n;
+    uint32_t n = w->wanted_n + w->partition_ids_n;
     return n == 0 && w->active ? 1 : n; /* what was found in the last ones is not loaded yet */
 }
 
@@ -77,11 +77,11 @@ void warm__end(struct entities *es, const char *why)
     if (w->active)
         log_add(es->fx, RUNTIME_INFO, "warming finished", "why", why, "entities",
                 log_number(entities, w->entities_n), "partitions_left",
-                log_number(left, w->wanted_n + w->pids_n), "ms",
+                log_number(left, w->wanted_n + w->partition_ids_n), "ms",
                 log_number(ms, (es->fx->now.mono_ns - w->begun_ns) / NS_PER_MS), NULL);
     w->active = false;
     memset(w->wanted, 0, es->self->config.partitions * sizeof *w->wanted);
-    w->wanted_n = w->cursor = w->pids_n = 0;
+    w->wanted_n = w->cursor = w->partition_ids_n = 0;
     w->found_n = w->found_at = 0;
 }
 
@@ -126,10 +126,10 @@ static bool warm_one(struct entities *es, const struct store_saved *saved)
         name_check_id(key->id, &why) != 0 || saved->age_ms > k->options.idle_timeout_ms)
         return true;
     uint64_t hash = name_hash(key->kind, key->id), age_ns = saved->age_ms * NS_PER_MS;
-    uint32_t pid = name_partition(hash, es->self->partition_bits);
+    uint32_t partition_id = name_partition(hash, es->self->partition_bits);
     uint8_t kind = (uint8_t)(k - es->kinds->all);
-    if (pid != key->pid || !ownership_is_owned(es->ownership, pid) ||
-        table_find(&es->partitions[pid], hash, kind, key->id) != NULL)
+    if (partition_id != key->partition_id || !ownership_is_owned(es->ownership, partition_id) ||
+        table_find(&es->partitions[partition_id], hash, kind, key->id) != NULL)
         return true;
     struct entity *e = entity__new(es, kind, hash, key->id);
     if (e == NULL)
@@ -192,8 +192,8 @@ static bool may_load(const struct entities *es)
 static bool may_look(const struct entities *es)
 {
     const struct warm *w = es->warm;
-    return w->found_at == w->found_n && w->loading_n == 0 && (w->wanted_n > 0 || w->pids_n > 0) &&
-           slot_is_free(es->fx, &w->look);
+    return w->found_at == w->found_n && w->loading_n == 0 &&
+           (w->wanted_n > 0 || w->partition_ids_n > 0) && slot_is_free(es->fx, &w->look);
 }
 
 void warm__tick(struct entities *es)

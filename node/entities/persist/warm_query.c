@@ -14,7 +14,7 @@ enum {
 };
 
 _Static_assert((int)WARM_ROWS_MAX <= (int)STORE_RECENT_MAX &&
-                   (int)WARM_PIDS_MAX <= (int)STORE_RECENT_MAX,
+                   (int)WARM_PARTITION_IDS_MAX <= (int)STORE_RECENT_MAX,
                "a look fits the store's limits");
 
 static uint64_t idle_ms_max(const struct entities *es)
@@ -33,23 +33,23 @@ static void choose(struct entities *es)
 {
     struct warm *w = es->warm;
     uint32_t n = 0;
-    for (uint32_t i = 0; i < w->pids_n; i++) {
-        if (ownership_is_owned(es->ownership, w->pids[i]))
-            w->pids[n++] = w->pids[i];
+    for (uint32_t i = 0; i < w->partition_ids_n; i++) {
+        if (ownership_is_owned(es->ownership, w->partition_ids[i]))
+            w->partition_ids[n++] = w->partition_ids[i];
         else if (i == 0)
             w->after = (struct store_key){0};
     }
-    w->pids_n = n;
+    w->partition_ids_n = n;
     for (; n == 0 && w->wanted_n > 0; w->cursor = (w->cursor + 1) % es->self->config.partitions) {
-        if (w->cursor == 0 && w->pids_n > 0) /* they must ascend */
+        if (w->cursor == 0 && w->partition_ids_n > 0) /* they must ascend */
             break;
         if (!w->wanted[w->cursor])
             continue;
         w->wanted[w->cursor] = false;
         w->wanted_n--;
         if (ownership_is_owned(es->ownership, w->cursor))
-            w->pids[w->pids_n++] = w->cursor;
-        if (w->pids_n == WARM_PIDS_MAX)
+            w->partition_ids[w->partition_ids_n++] = w->cursor;
+        if (w->partition_ids_n == WARM_PARTITION_IDS_MAX)
             break;
     }
 }
@@ -58,13 +58,13 @@ void warm__look(struct entities *es)
 {
     struct warm *w = es->warm;
     choose(es);
-    if (w->pids_n == 0)
+    if (w->partition_ids_n == 0)
         return;
     w->found_n = w->found_at = 0; /* they lie in the arena */
     arena_reset(&w->look.arena);
     w->look.request.u.recent = (struct store_recent){
-        .pids = w->pids,
-        .pids_n = w->pids_n,
+        .partition_ids = w->partition_ids,
+        .partition_ids_n = w->partition_ids_n,
         .after = w->after,
         .within_ms = idle_ms_max(es),
         .rows_max = w->rows_max,
@@ -79,7 +79,7 @@ static void keep_after(struct warm *w, const struct store_key *last)
     memcpy(w->after_bytes, last->kind.data, last->kind.len);
     memcpy(w->after_bytes + last->kind.len, last->id.data, last->id.len);
     w->after = (struct store_key){
-        .pid = last->pid,
+        .partition_id = last->partition_id,
         .kind = troupe_bytes(w->after_bytes, last->kind.len),
         .id = troupe_bytes(w->after_bytes + last->kind.len, last->id.len),
     };
@@ -91,12 +91,14 @@ static void go_on_behind(struct warm *w, const struct store_recent *recent)
     const char *why;
     bool good = recent->more && name_check_kind(recent->last.kind, &why) == 0 &&
                 name_check_id(recent->last.id, &why) == 0;
-    while (done < w->pids_n && !(good && w->pids[done] == recent->last.pid))
+    while (done < w->partition_ids_n &&
+           !(good && w->partition_ids[done] == recent->last.partition_id))
         done++;
-    w->pids_n -= done;
-    memmove(w->pids, w->pids + done, w->pids_n * sizeof w->pids[0]);
+    w->partition_ids_n -= done;
+    memmove(w->partition_ids, w->partition_ids + done,
+            w->partition_ids_n * sizeof w->partition_ids[0]);
     w->after = (struct store_key){0};
-    if (w->pids_n > 0)
+    if (w->partition_ids_n > 0)
         keep_after(w, &recent->last);
 }
 

@@ -106,9 +106,9 @@ static const uint16_t input_stopped_by[INPUTS_N] = {
 };
 
 /* Returns the reasons that hold for all entities of a partition: WAIT_LEASE and WAIT_FROZEN. */
-static inline unsigned partition__waits(const struct entities *es, uint32_t pid)
+static inline unsigned partition__waits(const struct entities *es, uint32_t partition_id)
 {
-    const struct ownership_entry *entry = &es->ownership->entries[pid];
+    const struct ownership_entry *entry = &es->ownership->entries[partition_id];
     bool serves = es->self->phase == RUNTIME_SERVING || es->self->phase == RUNTIME_STOPPING;
     if (serves && entry->state == OWNERSHIP_OWNED)
         return 0;
@@ -145,7 +145,7 @@ static inline unsigned entity__own_waits(const struct entities *es, const struct
 /* Returns all reasons for which the entity has to wait, as bits of enum entity_wait. */
 static inline unsigned entity__waits(const struct entities *es, const struct entity *e)
 {
-    return partition__waits(es, entity__pid(es, e)) | entity__own_waits(es, e);
+    return partition__waits(es, entity__partition_id(es, e)) | entity__own_waits(es, e);
 }
 
 /* Returns the reasons that stop this input now. 0: the entity may run it. */
@@ -161,7 +161,8 @@ static inline unsigned entity__stops(const struct entities *es, const struct ent
 static inline bool entity__admits(const struct entities *es, const struct entity *e,
                                   enum entity_input input)
 {
-    unsigned waits = partition__waits(es, entity__pid(es, e)) | entity__callback_waits(es, e);
+    unsigned waits =
+        partition__waits(es, entity__partition_id(es, e)) | entity__callback_waits(es, e);
     return waits == 0 || (waits & input_stopped_by[input]) == 0;
 }
 

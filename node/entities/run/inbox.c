@@ -7,7 +7,8 @@
 
 static struct entity *entity_for(struct entities *es, struct message *m)
 {
-    struct entity *e = table_find(&es->partitions[m->pid], m->hash, m->kind, message_id(m));
+    struct entity *e =
+        table_find(&es->partitions[m->partition_id], m->hash, m->kind, message_id(m));
     if (e != NULL)
         return e;
     if (m->type == MESSAGE_REPLY || (m->type == MESSAGE_CAST && m->sent)) { /* who cares is gone */
@@ -160,7 +161,8 @@ void entities_deliver(struct entities *es, struct message *m)
 
 static struct entity *active(const struct entities *es, const struct message *m)
 {
-    struct entity *e = table_find(&es->partitions[m->pid], m->hash, m->kind, message_id(m));
+    struct entity *e =
+        table_find(&es->partitions[m->partition_id], m->hash, m->kind, message_id(m));
     return e != NULL && e->phase == ENTITY_ACTIVE ? e : NULL;
 }
 

@@ -54,7 +54,7 @@ void mailbox__reroute(struct entities *es, struct list *messages)
     if (list_is_empty(messages))
         return;
     /* Later messages may be parked already. A new round takes them behind the returned ones. */
-    if (partition__waits(es, LIST_ENTRY(messages->next, struct message, link)->pid) != 0)
+    if (partition__waits(es, LIST_ENTRY(messages->next, struct message, link)->partition_id) != 0)
         calls_begin_retry(es->calls);
     calls_return(es->calls, messages);
 }

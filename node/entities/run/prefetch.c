@@ -14,10 +14,10 @@ void entities_prefetch(const struct entities *es, const uint64_t *hashes, size_t
     const struct entity *found[PREFETCH_GROUP];
     size_t found_n = 0;
     for (size_t i = 0; i < n; i++) {
-        uint32_t pid = name_partition(hashes[i], es->self->partition_bits);
-        tables[i] = &es->partitions[pid];
+        uint32_t partition_id = name_partition(hashes[i], es->self->partition_bits);
+        tables[i] = &es->partitions[partition_id];
         prefetch_line(tables[i]);
-        prefetch_line(&es->ownership->entries[pid].state);
+        prefetch_line(&es->ownership->entries[partition_id].state);
     }
     for (size_t i = 0; i < n; i++)
         table_prefetch(tables[i], hashes[i]);

@@ -148,7 +148,7 @@ bool runqueue__catch_up(struct entities *es, struct entity *e)
 static void take_locked(struct entities *es, struct entity *e)
 {
     e->queued = false;
-    if (partition__waits(es, entity__pid(es, e)) != 0)
+    if (partition__waits(es, entity__partition_id(es, e)) != 0)
         mailbox__return(es, e);
     else if (locks__admits_next(es, e))
         runqueue__run(es, e, mailbox__pop(es, e), INPUT_JOIN);
@@ -158,7 +158,7 @@ static void take_locked(struct entities *es, struct entity *e)
 static void take_partial(struct entities *es, struct entity *e)
 {
     e->queued = false;
-    if (partition__waits(es, entity__pid(es, e)) != 0)
+    if (partition__waits(es, entity__partition_id(es, e)) != 0)
         mailbox__return(es, e);
 }
 

@@ -67,14 +67,14 @@ static bool wait(struct entities *es, struct entity *e, struct message *m)
 void entities_hear(struct entities *es, struct message *m)
 {
     struct letter *l = letter_of(m);
-    struct entity *e = table_find(&es->partitions[m->pid], m->hash, m->kind, l->id);
+    struct entity *e = table_find(&es->partitions[m->partition_id], m->hash, m->kind, l->id);
     if (message_is_watchers(m)) {
         watchers__deliver(es, e, m);
         return;
     }
     /* An event never waits in a frozen partition, which would then not come to rest. */
     enum entity_input input =
-        (partition__waits(es, m->pid) & WAIT_FROZEN) != 0 ? INPUT_FROZEN : INPUT_EVENT;
+        (partition__waits(es, m->partition_id) & WAIT_FROZEN) != 0 ? INPUT_FROZEN : INPUT_EVENT;
     struct subscription *s = subscription(e, l);
     if (s == NULL) {
         letter_free(l);

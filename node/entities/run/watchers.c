@@ -76,7 +76,7 @@ void watchers__deliver(struct entities *es, struct entity *e, struct message *m)
 {
     const struct kind *k = &es->kinds->all[m->kind];
     struct letter *list = letter_of(m);
-    if (!k->open || k->breaker.tripped || partition__waits(es, m->pid) != 0 ||
+    if (!k->open || k->breaker.tripped || partition__waits(es, m->partition_id) != 0 ||
         (e != NULL && has_list_waiting(e)))
         letter_free(list);
     else if (e != NULL && e->phase == ENTITY_ACTIVE)

@@ -265,10 +265,11 @@ int backfill__init(struct entities *es)
     slot_init(&b->slot, answered, es);
     arena_init(&b->states_arena, 0, 0);
     arena_init(&b->visits.arena, 0, 0);
-    b->job.pids = arena_alloc(es->self->arena, es->self->config.partitions * sizeof *b->job.pids);
+    b->job.partition_ids =
+        arena_alloc(es->self->arena, es->self->config.partitions * sizeof *b->job.partition_ids);
     b->job.epochs =
         arena_alloc(es->self->arena, es->self->config.partitions * sizeof *b->job.epochs);
-    return b->job.pids == NULL || b->job.epochs == NULL ? TROUPE_ENOMEM : 0;
+    return b->job.partition_ids == NULL || b->job.epochs == NULL ? TROUPE_ENOMEM : 0;
 }
 
 void backfill__close(struct entities *es)

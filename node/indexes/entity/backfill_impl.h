@@ -25,9 +25,9 @@ struct backfill_job {
     /* A build serves all indexes of its kind at once. */
     const struct store_index_state *targets[INDEX_PARTS_MAX];
     size_t targets_n;
-    store_pid *pids;                     /* ascending */
-    size_t pids_n, listed_n, reported_n; /* counts of `pids` */
-    size_t reports_left;                 /* targets that have yet to be told of listed_n */
+    store_partition_id *partition_ids;            /* ascending */
+    size_t partition_ids_n, listed_n, reported_n; /* counts of `partition_ids` */
+    size_t reports_left;                          /* targets that have yet to be told of listed_n */
     uint64_t reported_ns;
     uint64_t *epochs; /* by partition, as the job began; 0: not in the job, or a visit has failed */
 

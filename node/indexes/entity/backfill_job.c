@@ -11,10 +11,11 @@ enum {
     SLOTS_MAX = 50000, /* of the tables of loaded entities, per step */
 };
 
-static void include(const struct entities *es, struct backfill_job *job, uint32_t pid)
+static void include(const struct entities *es, struct backfill_job *job, uint32_t partition_id)
 {
-    if (pid < es->self->config.partitions && ownership_is_owned(es->ownership, pid))
-        job->epochs[pid] = es->ownership->entries[pid].epoch;
+    if (partition_id < es->self->config.partitions &&
+        ownership_is_owned(es->ownership, partition_id))
+        job->epochs[partition_id] = es->ownership->entries[partition_id].epoch;
 }
 
 void job__begin(struct entities *es, const char *kind, unsigned what,
@@ -22,8 +23,9 @@ void job__begin(struct entities *es, const char *kind, unsigned what,
 {
     struct backfill_job *job = &es->backfill->job;
     uint32_t partitions = es->self->config.partitions;
-    *job = (struct backfill_job){
-        .pids = job->pids, .epochs = job->epochs, .reported_ns = es->fx->now.mono_ns};
+    *job = (struct backfill_job){.partition_ids = job->partition_ids,
+                                 .epochs = job->epochs,
+                                 .reported_ns = es->fx->now.mono_ns};
     snprintf(job->kind, sizeof job->kind, "%s", kind);
     job->scan = (struct store_index_scan){.what = what,
                                           .kind = troupe_bytes_of(job->kind),
@@ -40,12 +42,12 @@ void job__begin(struct entities *es, const char *kind, unsigned what,
         for (size_t i = 0; i < state->pending_n; i++)
             include(es, job, state->pending[i]);
     }
-    for (uint32_t pid = 0; pid < partitions; pid++) {
-        if (job->epochs[pid] != 0)
-            job->pids[job->pids_n++] = pid;
+    for (uint32_t partition_id = 0; partition_id < partitions; partition_id++) {
+        if (job->epochs[partition_id] != 0)
+            job->partition_ids[job->partition_ids_n++] = partition_id;
     }
-    job->phase = job->pids_n > 0 ? JOB_LOADED : JOB_DONE;
-    es->backfill->has_found_work |= job->pids_n > 0;
+    job->phase = job->partition_ids_n > 0 ? JOB_LOADED : JOB_DONE;
+    es->backfill->has_found_work |= job->partition_ids_n > 0;
 }
 
 void job__begin_barrier(struct entities *es, const char *kind,
@@ -54,9 +56,9 @@ void job__begin_barrier(struct entities *es, const char *kind,
     struct backfill_job *job = &es->backfill->job;
     job__begin(es, kind, STORE_SCAN_KIND, &barrier, 1);
     job->phase = JOB_DONE;
-    if (job->pids_n == 0 || unsaved__delays_rule(es))
+    if (job->partition_ids_n == 0 || unsaved__delays_rule(es))
         return;
-    job->listed_n = job->pids_n;
+    job->listed_n = job->partition_ids_n;
     es->backfill->repeats_n = 0; /* the next round can register the rule */
 }
 
@@ -69,10 +71,10 @@ static bool is_unsaved(const struct entities *es, const struct entity *e)
 }
 
 /* Appends the partition's unsaved entities to `keys`. Returns false if out of memory. */
-static bool list_partition(struct entities *es, uint32_t pid, struct store_key *keys)
+static bool list_partition(struct entities *es, uint32_t partition_id, struct store_key *keys)
 {
     struct backfill_job *job = &es->backfill->job;
-    const struct table *t = &es->partitions[pid];
+    const struct table *t = &es->partitions[partition_id];
     for (uint32_t i = 0; i < table_slots(t); i++) {
         const struct entity *e = t->slots[i];
         if (e == NULL || !troupe_bytes_equal(es->kinds->all[e->kind].name, job->scan.kind) ||
@@ -82,7 +84,8 @@ static bool list_partition(struct entities *es, uint32_t pid, struct store_key *
             arena_copy(&es->backfill->slot.arena, troupe_bytes(e->id, e->id_len));
         if (id.data == NULL)
             return false;
-        keys[job->keys_n++] = (struct store_key){.pid = pid, .kind = job->scan.kind, .id = id};
+        keys[job->keys_n++] =
+            (struct store_key){.partition_id = partition_id, .kind = job->scan.kind, .id = id};
     }
     return true;
 }
@@ -90,15 +93,15 @@ static bool list_partition(struct entities *es, uint32_t pid, struct store_key *
 static void list_loaded(struct entities *es, struct backfill_job *job)
 {
     size_t end = job->listed_n, slots_n = 0;
-    while (end < job->pids_n && slots_n < SLOTS_MAX)
-        slots_n += table_slots(&es->partitions[job->pids[end++]]);
+    while (end < job->partition_ids_n && slots_n < SLOTS_MAX)
+        slots_n += table_slots(&es->partitions[job->partition_ids[end++]]);
     struct store_key *keys = arena_alloc(&es->backfill->slot.arena, (slots_n + 1) * sizeof *keys);
     job->keys = keys;
     for (; job->listed_n < end; job->listed_n++) {
-        if (keys == NULL || !list_partition(es, job->pids[job->listed_n], keys))
-            job->epochs[job->pids[job->listed_n]] = 0;
+        if (keys == NULL || !list_partition(es, job->partition_ids[job->listed_n], keys))
+            job->epochs[job->partition_ids[job->listed_n]] = 0;
     }
-    if (job->listed_n == job->pids_n) {
+    if (job->listed_n == job->partition_ids_n) {
         job->listed_n = 0;
         job->phase = JOB_STORED;
     }
@@ -109,9 +112,9 @@ static void list_loaded(struct entities *es, struct backfill_job *job)
 static void scan(struct entities *es, struct backfill_job *job)
 {
     if (job->phase == JOB_STORED) {
-        size_t left_n = job->pids_n - job->listed_n;
-        job->scan.pids = job->pids + job->listed_n;
-        job->scan.pids_n = left_n < STORE_RECENT_MAX ? left_n : STORE_RECENT_MAX;
+        size_t left_n = job->partition_ids_n - job->listed_n;
+        job->scan.partition_ids = job->partition_ids + job->listed_n;
+        job->scan.partition_ids_n = left_n < STORE_RECENT_MAX ? left_n : STORE_RECENT_MAX;
     }
     es->backfill->slot.request.u.index_scan = job->scan;
     slot_submit(es->fx, &es->backfill->slot, STORE_INDEX_SCAN);
@@ -123,8 +126,8 @@ void job__scanned(struct backfill_job *job, const struct store_index_scan *scan)
     job->keys_n = scan->keys_n;
     job->scan.after = (struct store_key){0};
     if (!scan->more) {
-        job->listed_n += scan->pids_n;
-        if (job->listed_n == job->pids_n)
+        job->listed_n += scan->partition_ids_n;
+        if (job->listed_n == job->partition_ids_n)
             job->phase = JOB_DONE;
         return;
     }
@@ -132,9 +135,11 @@ void job__scanned(struct backfill_job *job, const struct store_index_scan *scan)
         scan->last.id.len < sizeof job->after_id ? scan->last.id.len : sizeof job->after_id;
     if (len > 0)
         memcpy(job->after_id, scan->last.id.data, len);
-    job->scan.after = (struct store_key){
-        .pid = scan->last.pid, .kind = job->scan.kind, .id = {job->after_id, len}};
-    while (job->listed_n + 1 < job->pids_n && job->pids[job->listed_n] < scan->last.pid)
+    job->scan.after = (struct store_key){.partition_id = scan->last.partition_id,
+                                         .kind = job->scan.kind,
+                                         .id = {job->after_id, len}};
+    while (job->listed_n + 1 < job->partition_ids_n &&
+           job->partition_ids[job->listed_n] < scan->last.partition_id)
         job->listed_n++;
 }
 
@@ -151,11 +156,12 @@ static void report(struct entities *es, struct backfill_job *job)
 {
     struct store_slot *slot = &es->backfill->slot;
     size_t max = job->listed_n - job->reported_n, n = 0;
-    store_pid *pids = arena_alloc(&slot->arena, max * sizeof *pids);
+    store_partition_id *partition_ids = arena_alloc(&slot->arena, max * sizeof *partition_ids);
     uint64_t *epochs = arena_alloc(&slot->arena, max * sizeof *epochs);
-    for (size_t i = job->reported_n; pids != NULL && epochs != NULL && i < job->listed_n; i++) {
-        pids[n] = job->pids[i];
-        epochs[n] = job->epochs[job->pids[i]];
+    for (size_t i = job->reported_n; partition_ids != NULL && epochs != NULL && i < job->listed_n;
+         i++) {
+        partition_ids[n] = job->partition_ids[i];
+        epochs[n] = job->epochs[job->partition_ids[i]];
         n += epochs[n] != 0;
     }
     job->reported_ns = es->fx->now.mono_ns;
@@ -170,9 +176,9 @@ static void report(struct entities *es, struct backfill_job *job)
         .generation = es->self->generation,
         .number = target->number,
         .build = target->build,
-        .pids = pids,
+        .partition_ids = partition_ids,
         .epochs = epochs,
-        .pids_n = n,
+        .partition_ids_n = n,
         .server_limit = es->self->server + 1,
     };
     slot_submit(es->fx, slot, STORE_INDEX_BUILT);

@@ -158,14 +158,14 @@ static bool needs_visit(struct entities *es, const struct store_key *key)
     if (name_check_id(key->id, &why) != 0)
         return false;
     uint64_t hash = name_hash(key->kind, key->id);
-    if (name_partition(hash, es->self->partition_bits) != key->pid)
+    if (name_partition(hash, es->self->partition_bits) != key->partition_id)
         return false;
-    if (!ownership_is_owned(es->ownership, key->pid)) {
+    if (!ownership_is_owned(es->ownership, key->partition_id)) {
         leave_pending(es, key->id);
         return false;
     }
     const struct entity *e = k == NULL ? NULL
-                                       : table_find(&es->partitions[key->pid], hash,
+                                       : table_find(&es->partitions[key->partition_id], hash,
                                                     (uint8_t)(k - es->kinds->all), key->id);
     return e == NULL || !visits__can_skip(es, e);
 }

@@ -39,8 +39,8 @@ bool unsaved__delays_rule(const struct entities *es)
         if (es->saves[i].used && es->saves[i].oldest_ns <= es->kinds->registry->learned_ns)
             return true;
     }
-    for (uint32_t pid = 0; pid < es->self->config.partitions; pid++) {
-        const struct table *t = &es->partitions[pid];
+    for (uint32_t partition_id = 0; partition_id < es->self->config.partitions; partition_id++) {
+        const struct table *t = &es->partitions[partition_id];
         for (uint32_t i = 0; i < table_slots(t); i++) {
             if (t->slots[i] != NULL && is_awaited(es, t->slots[i]))
                 return true;

@@ -111,7 +111,7 @@ const char *entities_longest_locked(const struct entities *es, struct arena *are
     char id[4 * NAME_ID_BYTES_MAX + 1];
     for (struct list *l = es->locks->all.next; l != &es->locks->all; l = l->next) {
         const struct entity_lock *lock = LIST_ENTRY(l, struct entity_lock, link);
-        if (lock->e == NULL || !ownership_is_held(es->ownership, lock->pid))
+        if (lock->e == NULL || !ownership_is_held(es->ownership, lock->partition_id))
             continue;
         name_escape(troupe_bytes(lock->e->id, lock->e->id_len), id, sizeof id);
         return arena_printf(arena, "%s/%s", es->kinds->all[lock->e->kind].def->name, id);

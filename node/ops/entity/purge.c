@@ -113,8 +113,8 @@ static void reap(struct entities *es, struct purge *p)
     if (p->slot.out)
         return;
     arena_reset(&p->slot.arena);
-    p->slot.request.u.reap =
-        (struct store_reap){.limit = STORE_REAP_MAX, .for_purge = true, .pid = p->gone.key.pid};
+    p->slot.request.u.reap = (struct store_reap){
+        .limit = STORE_REAP_MAX, .for_purge = true, .partition_id = p->gone.key.partition_id};
     slot_submit(es->fx, &p->slot, STORE_REAP);
 }
 
@@ -168,7 +168,7 @@ static bool may_remove(const struct entities *es, const struct purge *p, uint64_
     return (p->slot.out || p->doubt_until_ns != 0) && p->slot.request.op == STORE_PURGE &&
            p->hash == hash && p->kind == kind &&
            troupe_bytes_equal(troupe_bytes(p->id, p->id_len), id) &&
-           request->epoch == es->ownership->entries[request->key.pid].epoch;
+           request->epoch == es->ownership->entries[request->key.partition_id].epoch;
 }
 
 bool purge__holds(const struct entities *es, const struct entity *e)
@@ -183,7 +183,7 @@ bool purge__holds(const struct entities *es, const struct entity *e)
 /* Ends the purge, and loads the entity if somebody has called it meanwhile. */
 static void release(struct entities *es, struct purge *p)
 {
-    const struct table *t = &es->partitions[p->slot.request.u.purge.key.pid];
+    const struct table *t = &es->partitions[p->slot.request.u.purge.key.partition_id];
     struct entity *e = table_find(t, p->hash, p->kind, troupe_bytes(p->id, p->id_len));
     p->doubt_until_ns = p->wake_ns = 0;
     if (e != NULL && e->phase == ENTITY_LOADING && e->io == IO_NONE)
@@ -304,7 +304,7 @@ static bool must_wait(struct entities *es, struct message *m, struct entity *e)
                        (unsigned long long)((DOUBT_MS - since_ms) / 1000 + 1));
         return true;
     }
-    unsigned waits = e == NULL ? partition__waits(es, m->pid) : entity__waits(es, e);
+    unsigned waits = e == NULL ? partition__waits(es, m->partition_id) : entity__waits(es, e);
     if (free_purge(es) != NULL && (waits & input_stopped_by[INPUT_PURGE]) == 0 &&
         (e == NULL || entity__pending(e, PENDING_FOR_PURGE) == 0))
         return false;
@@ -322,19 +322,22 @@ static void ask(struct entities *es, struct purge *p, const struct message *m, u
     p->id_len = (uint8_t)id.len;
     p->hash = m->hash;
     p->kind = m->kind;
-    p->slot.request.u.purge = (struct store_purge){
-        .name = es->self->config.name,
-        .generation = es->self->generation,
-        .epoch = es->ownership->entries[m->pid].epoch,
-        .version = version,
-        .mark_secret = load__mark_secret(es),
-        .key = {.pid = m->pid, .kind = es->kinds->all[m->kind].name, .id = {p->id, id.len}}};
+    p->slot.request.u.purge =
+        (struct store_purge){.name = es->self->config.name,
+                             .generation = es->self->generation,
+                             .epoch = es->ownership->entries[m->partition_id].epoch,
+                             .version = version,
+                             .mark_secret = load__mark_secret(es),
+                             .key = {.partition_id = m->partition_id,
+                                     .kind = es->kinds->all[m->kind].name,
+                                     .id = {p->id, id.len}}};
     slot_submit(es->fx, &p->slot, STORE_PURGE);
 }
 
 void purge__run(struct entities *es, struct message *m)
 {
-    struct entity *e = table_find(&es->partitions[m->pid], m->hash, m->kind, message_id(m));
+    struct entity *e =
+        table_find(&es->partitions[m->partition_id], m->hash, m->kind, message_id(m));
     if (must_wait(es, m, e))
         return;
     struct purge *p = free_purge(es);
@@ -350,7 +353,7 @@ void purge__run(struct entities *es, struct message *m)
     p->m = m;
     m->waiter = &waiter;
     m->kept_in = p;
-    ask(es, p, m, versions__lost(es, m->pid));
+    ask(es, p, m, versions__lost(es, m->partition_id));
 }
 
 /* ---- the part ---- */

@@ -28,9 +28,9 @@ static void add_stats(const struct entities *es, struct runtime_stats *stats)
     stats->backlog_refusals = own->backlog.refused_n;
 }
 
-static void gained(struct entities *es, uint32_t pid)
+static void gained(struct entities *es, uint32_t partition_id)
 {
-    planning__stray(es, pid); /* notes when a new epoch began */
+    planning__stray(es, partition_id); /* notes when a new epoch began */
 }
 
 /* ---- the row ---- */

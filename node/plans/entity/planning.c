@@ -32,7 +32,7 @@ int planning__loaded(struct entities *es, struct entity *e)
 {
     struct plans *p = entity__plans(e);
     if (p->again || p->sends_n > 0)
-        plans_note_again(p, planning__stray(es, entity__pid(es, e))->at_ms);
+        plans_note_again(p, planning__stray(es, entity__partition_id(es, e))->at_ms);
     if (p->history != NULL) /* the node that wrote it may have died before the store had the mark */
         kinds_set_mark(es->kinds, MARK_HISTORY);
     return tasks__loaded(es, e);
@@ -122,10 +122,10 @@ int planning__conclude(struct troupe_ctx *ctx, int outcome)
 
 /* ---- durable sends that may arrive twice: see struct stray ---- */
 
-struct stray *planning__stray(struct entities *es, uint32_t pid)
+struct stray *planning__stray(struct entities *es, uint32_t partition_id)
 {
-    struct stray *s = &es->planner->strays[pid];
-    uint64_t epoch = es->ownership->entries[pid].epoch;
+    struct stray *s = &es->planner->strays[partition_id];
+    uint64_t epoch = es->ownership->entries[partition_id].epoch;
     if (s->at_ms == 0 || s->epoch != epoch)
         *s = (struct stray){epoch, es->fx->now.mono_ns / NS_PER_MS};
     return s;

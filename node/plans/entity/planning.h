@@ -73,7 +73,7 @@ static inline void planning__try(struct entity *e, uint64_t plan)
 }
 
 /* Returns the struct stray of a partition that this node owns or is receiving. */
-struct stray *planning__stray(struct entities *es, uint32_t pid);
+struct stray *planning__stray(struct entities *es, uint32_t partition_id);
 
 /* ---- planning_row.c: saving plans, and keeping their entity in memory ---- */
 

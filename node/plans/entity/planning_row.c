@@ -104,9 +104,10 @@ uint64_t planning__next_ns(const struct entities *es, const struct entity *e)
 }
 
 /* Notes the entity's messages that may be on their way still, for whoever loads it again. */
-static void leave_strays(struct entities *es, const struct plans *p, uint32_t pid, bool are_out)
+static void leave_strays(struct entities *es, const struct plans *p, uint32_t partition_id,
+                         bool are_out)
 {
-    struct stray *stray = planning__stray(es, pid);
+    struct stray *stray = planning__stray(es, partition_id);
     uint64_t at_ms = are_out ? es->fx->now.mono_ns / NS_PER_MS : p->again ? p->again_ms : 0;
     stray->at_ms = at_ms > stray->at_ms ? at_ms : stray->at_ms;
 }
@@ -125,12 +126,13 @@ void planning__forget(struct entities *es, struct entity *e)
     if (p == NULL)
         return;
     struct planning *g = e->extra->planning;
-    uint32_t pid = entity__pid(es, e);
+    uint32_t partition_id = entity__partition_id(es, e);
     bool loses_queue = p->counts[PLANS_QUEUED_TASKS] > 0 && !g->has_left_tickets;
     uint64_t next_ms = loses_queue ? PLAN_WAKE_NOW : planning__needed_ms(p);
-    const struct store_key key = {
-        .pid = pid, .kind = es->kinds->all[e->kind].name, .id = {e->id, e->id_len}};
-    leave_strays(es, p, pid, p->flights_n > 0);
+    const struct store_key key = {.partition_id = partition_id,
+                                  .kind = es->kinds->all[e->kind].name,
+                                  .id = {e->id, e->id_len}};
+    leave_strays(es, p, partition_id, p->flights_n > 0);
     drop_waiting(es, g);
     plans_free(p);
     g->plans = NULL;
@@ -139,7 +141,7 @@ void planning__forget(struct entities *es, struct entity *e)
     g->sure = false; /* a save may be on its way still */
     backlog__review(es, e);
     if (next_ms != UINT64_MAX && es->self->phase == RUNTIME_SERVING &&
-        ownership_is_owned(es->ownership, pid))
+        ownership_is_owned(es->ownership, partition_id))
         UPCALL(es->fx->upcalls, must_wake, &key, next_ms);
 }
 

@@ -25,7 +25,7 @@ enum entity_woken entities_wake(struct entities *es, const struct store_key *key
         return ENTITY_NOT_WOKEN;
     uint8_t kind = (uint8_t)(k - es->kinds->all);
     uint64_t hash = name_hash(key->kind, key->id);
-    struct entity *e = table_find(&es->partitions[key->pid], hash, kind, key->id);
+    struct entity *e = table_find(&es->partitions[key->partition_id], hash, kind, key->id);
     if (e == NULL && tasks__only_waits(es, hash, kind, key->id))
         return ENTITY_AWAKE;
     if (evict__is_full(es))

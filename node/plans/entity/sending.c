@@ -132,7 +132,7 @@ void sending__flush(struct entities *es, struct entity *e)
     uint64_t now_ms = es->fx->now.wall_ms;
     struct plan_send *s;
     if (p == NULL || p->sends_n == 0 || e->partial || es->self->phase != RUNTIME_SERVING ||
-        (partition__waits(es, entity__pid(es, e)) & WAIT_LEASE) != 0)
+        (partition__waits(es, entity__partition_id(es, e)) & WAIT_LEASE) != 0)
         return;
     const struct backlog_config *c = &es->self->config.backlog;
     p->limits = (struct plans_flight_limits){c->window, c->flights_max, c->flight_bytes_max};

@@ -167,8 +167,8 @@ static size_t list(char text[LIST_BYTES], const struct redo_report *r, count_fn 
         const struct rescue_partition *p = &r->partitions[*next];
         if (count(p) == 0)
             continue;
-        len += (size_t)snprintf(text + len, LIST_BYTES - len, "%s%u:%u", len > 0 ? " " : "", p->pid,
-                                count(p));
+        len += (size_t)snprintf(text + len, LIST_BYTES - len, "%s%u:%u", len > 0 ? " " : "",
+                                p->partition_id, count(p));
         most--;
     }
     return len;
@@ -219,7 +219,7 @@ static void tell_settled(const struct process *p, const struct redo_report *r)
         black_box_describe(&b->death.death.at, callback);
         log_line(LOG_LEVEL_WARN,
                  "discarded the unsaved changes of the entity that crashed the node", "callback",
-                 callback, "partition", number(a, r->blamed_pid), NULL);
+                 callback, "partition", number(a, r->blamed_partition_id), NULL);
     }
     if (r->damaged_n > 0 || r->missing || b->files.dead.torn)
         log_line(LOG_LEVEL_ERROR, "the trail is incomplete: changes may be lost in any partition",

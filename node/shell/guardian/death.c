@@ -143,7 +143,7 @@ struct store_death death_for_store(const struct death *d, uint64_t generation, u
     out.version = d->at.version;
     out.blamed.kind = troupe_bytes_of(d->at.kind);
     out.blamed.id = troupe_bytes(d->at.id, d->at.id_len);
-    out.blamed.pid = name_partition(name_hash(out.blamed.kind, out.blamed.id),
-                                    (unsigned)name_partition_bits(partitions));
+    out.blamed.partition_id = name_partition(name_hash(out.blamed.kind, out.blamed.id),
+                                             (unsigned)name_partition_bits(partitions));
     return out;
 }

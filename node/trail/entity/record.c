@@ -4,10 +4,10 @@
 #include "node/trail/entity/trail.h"
 
 /* Returns the epoch under which the entity has run: its partition may be in doubt by now. */
-static uint64_t epoch_of(const struct entities *es, uint32_t pid)
+static uint64_t epoch_of(const struct entities *es, uint32_t partition_id)
 {
-    const struct ownership_entry *entry = &es->ownership->entries[pid];
-    return ownership_is_held(es->ownership, pid) ? entry->epoch : entry->kept;
+    const struct ownership_entry *entry = &es->ownership->entries[partition_id];
+    return ownership_is_held(es->ownership, partition_id) ? entry->epoch : entry->kept;
 }
 
 int trail__make(struct entities *es, struct entity *e, struct record *record)
@@ -20,9 +20,9 @@ int trail__make(struct entities *es, struct entity *e, struct record *record)
     int rc = snapshot_take(es, e, SNAPSHOT_TRAIL, arena, &s, why, sizeof why);
     if (rc != 0)
         return rc;
-    record->pid = entity__pid(es, e);
+    record->partition_id = entity__partition_id(es, e);
     record->deleted = s.deleted;
-    record->epoch = epoch_of(es, record->pid);
+    record->epoch = epoch_of(es, record->partition_id);
     record->version = s.version;
     record->base_version = s.base.version;
     record->base_may_be_swept = s.base.may_be_swept;

@@ -165,15 +165,16 @@ void trail__renew(struct entities *es, struct entity *e)
 
 /* A durable change makes no record, so one that an entity has may be older than a commit whose
  * answer has not come. These few are written at once: a booking might be refused. */
-void trail_renew_partition(struct entities *es, uint32_t pid)
+void trail_renew_partition(struct entities *es, uint32_t partition_id)
 {
-    const struct table *t = &es->partitions[pid];
+    const struct table *t = &es->partitions[partition_id];
     for (uint32_t i = 0; es->trailing != NULL && i < table_slots(t); i++) {
         struct entity *e = t->slots[i];
         struct record record;
         if (e == NULL || (e->phase != ENTITY_ACTIVE && e->phase != ENTITY_STOPPING) ||
             trail_get(&es->trailing->trail, e->trail.slot, &record).len == 0 ||
-            (record.version == e->version && record.epoch == es->ownership->entries[pid].epoch))
+            (record.version == e->version &&
+             record.epoch == es->ownership->entries[partition_id].epoch))
             continue;
         bool kept = !entity__postpones(e, AFTER_LOCK_RECORD) && trail__make(es, e, &record) == 0 &&
                     trail_put(&es->trailing->trail, &e->trail.slot, &record);
@@ -243,7 +244,7 @@ static void give_up(struct entities *es, struct entity *e, bool slow)
 {
     note_full(es, e, slow);
     save_instead(es, e);
-    ownership_note_loss(es->ownership, entity__pid(es, e));
+    ownership_note_loss(es->ownership, entity__partition_id(es, e));
 }
 
 static inline void write_record(struct entities *es, struct trailing *t, struct entity *e)

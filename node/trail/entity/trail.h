@@ -23,7 +23,7 @@ void trail__stats(const struct entities *es, struct runtime_stats *stats);
 /* Updates the trail records of a partition that this node is losing to the versions in memory. If
  * the node claims the partition again, crash recovery may write the records under the new epoch,
  * and a stale record would overwrite a newer row. */
-void trail_renew_partition(struct entities *es, uint32_t pid);
+void trail_renew_partition(struct entities *es, uint32_t partition_id);
 
 /* ---- record.c ---- */
 

@@ -42,7 +42,7 @@ static struct entity_lock *lock_new(struct entities *es, struct entity *e)
     list_init(&lock->link);
     list_push(&es->locks->all, &lock->link);
     lock->e = e;
-    lock->pid = entity__pid(es, e);
+    lock->partition_id = entity__partition_id(es, e);
     lock->since_ns = lock->idle_ns = lock->counted_ns = es->fx->now.mono_ns;
     lock->losses_n = es->ownership->losses_n;
     lock->timeline_ns = es->self->timeline_ns;
@@ -83,16 +83,18 @@ bool lock_has_entity(const struct entity_lock *lock)
     return lock->e != NULL;
 }
 
-bool lock__is_served(const struct entities *es, uint32_t pid, uint64_t losses_n,
+bool lock__is_served(const struct entities *es, uint32_t partition_id, uint64_t losses_n,
                      uint64_t timeline_ns)
 {
-    return (partition__waits(es, pid) & WAIT_LEASE) == 0 &&
-           es->ownership->entries[pid].lost <= losses_n && es->self->timeline_ns == timeline_ns;
+    return (partition__waits(es, partition_id) & WAIT_LEASE) == 0 &&
+           es->ownership->entries[partition_id].lost <= losses_n &&
+           es->self->timeline_ns == timeline_ns;
 }
 
 bool lock_is_intact(const struct entities *es, const struct entity_lock *lock)
 {
-    return lock->e != NULL && lock__is_served(es, lock->pid, lock->losses_n, lock->timeline_ns);
+    return lock->e != NULL &&
+           lock__is_served(es, lock->partition_id, lock->losses_n, lock->timeline_ns);
 }
 
 bool lock_has_change(const struct entity_lock *lock)
@@ -228,7 +230,8 @@ void lock_commit(struct entities *es, struct entity_lock *lock, struct store_row
 void lock_roll_back(struct entities *es, struct entity_lock *lock)
 {
     if (lock->given_version != 0)
-        versions__lose(es, lock->pid, es->ownership->entries[lock->pid].kept, lock->given_version);
+        versions__lose(es, lock->partition_id, es->ownership->entries[lock->partition_id].kept,
+                       lock->given_version);
     if (lock->base != NULL) {
         struct troupe_ctx ctx;
         context__open(&ctx, es, lock->e, NULL);
@@ -266,7 +269,7 @@ void locks_stats(const struct entities *es, struct transaction_figures *figures)
         uint64_t ms = (es->fx->now.mono_ns - lock->idle_ns) / NS_PER_MS;
         figures->waiting += lock->e->mailbox_n;
         /* An entity of a lost partition blocks nobody: its calls go to the next owner. */
-        if (ms > figures->lock_ms && ownership_is_held(es->ownership, lock->pid))
+        if (ms > figures->lock_ms && ownership_is_held(es->ownership, lock->partition_id))
             figures->lock_ms = ms;
     }
 }

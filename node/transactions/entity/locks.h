@@ -98,7 +98,7 @@ struct entity_lock {
 
     /* Read-only for node/transactions. */
     struct participant *holder; /* NULL: only the batch holds the lock */
-    uint32_t pid;
+    uint32_t partition_id;
     uint64_t since_ns;
     uint64_t given_epoch, given_version; /* of the row that locks_take_row has returned, or 0 */
     bool keeps_state;                    /* the state in that row is from before the lock */

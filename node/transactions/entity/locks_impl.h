@@ -50,7 +50,7 @@ void lock__queue_save(struct entities *es, struct entity *e);
 void locks__note_purge(struct entity *e);
 /* Returns whether the node serves the partition, and neither has lost it nor seen a failover of the
  * store since ownership.losses_n and self.timeline_ns had these values. */
-bool lock__is_served(const struct entities *es, uint32_t pid, uint64_t losses_n,
+bool lock__is_served(const struct entities *es, uint32_t partition_id, uint64_t losses_n,
                      uint64_t timeline_ns);
 /* Counts the message among those that have waited for a lock. Returns false if it was already. */
 bool lock__count_waiter(struct entities *es, struct message *m);

@@ -282,7 +282,8 @@ void locks_restart(struct entities *es, struct message *m)
         m->transaction = 0;
     if (wait_queue__takes_restart(es, m))
         return;
-    struct entity *e = table_find(&es->partitions[m->pid], m->hash, m->kind, message_id(m));
+    struct entity *e =
+        table_find(&es->partitions[m->partition_id], m->hash, m->kind, message_id(m));
     /* If the partition waits, the entity's next turn returns the whole mailbox, in order. */
     if (e == NULL || e->phase != ENTITY_ACTIVE || es->self->phase >= RUNTIME_STOPPING) {
         mailbox__reroute_one(es, m);

@@ -192,7 +192,7 @@ bool participant_delays_nothing(const struct entities *es, const struct particip
         lock->delays_purge || !lock_is_intact(es, lock))
         return false;
     const struct entity *e = lock->e;
-    return es->self->phase == RUNTIME_SERVING && partition__waits(es, lock->pid) == 0 &&
+    return es->self->phase == RUNTIME_SERVING && partition__waits(es, lock->partition_id) == 0 &&
            entity__pending(e, PENDING_MAILBOX | PENDING_CALLS | PENDING_DEFERRED) == 0 &&
            !timers__have_due(es, e) && !e->table_backed && e->extra->after_lock == 0 &&
            !save_awaits_lock(lock) && !plans_await_lock(e);

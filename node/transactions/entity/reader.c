@@ -126,11 +126,11 @@ void reader_yield(struct entities *es, struct participant *p, bool durable)
 struct entity *reader__entity(const struct entities *es, const struct participant *p)
 {
     const struct read_stamp *s = &p->stamp;
-    uint32_t pid = name_partition(s->hash, es->self->partition_bits);
+    uint32_t partition_id = name_partition(s->hash, es->self->partition_bits);
     if (s->number == 0 || s->id.data == NULL ||
-        !lock__is_served(es, pid, s->losses_n, s->timeline_ns))
+        !lock__is_served(es, partition_id, s->losses_n, s->timeline_ns))
         return NULL;
-    struct entity *e = table_find(&es->partitions[pid], s->hash, s->kind, s->id);
+    struct entity *e = table_find(&es->partitions[partition_id], s->hash, s->kind, s->id);
     return e != NULL && e->extra != NULL && e->extra->stamp == s->number ? e : NULL;
 }
 

@@ -5,7 +5,7 @@
 
 static struct entity *entity_of(const struct entities *es, const struct message *m)
 {
-    return table_find(&es->partitions[m->pid], m->hash, m->kind, message_id(m));
+    return table_find(&es->partitions[m->partition_id], m->hash, m->kind, message_id(m));
 }
 
 uint64_t locks_identity(struct entities *es, struct message *m)
@@ -57,7 +57,7 @@ static struct entity *free_entity_of(const struct entities *es, const struct mes
 {
     struct entity *e = entity_of(es, m);
     bool is_free = e != NULL && e->phase == ENTITY_ACTIVE && !e->in_transaction && !e->partial &&
-                   (partition__waits(es, m->pid) & WAIT_LEASE) == 0;
+                   (partition__waits(es, m->partition_id) & WAIT_LEASE) == 0;
     return is_free ? e : NULL;
 }
 
@@ -116,8 +116,9 @@ void locks_retry_reminder(struct entities *es, const struct store_key *entity, u
                           enum reminder_retry how, uint8_t restarts_n, const char *why)
 {
     const struct kind *k = kinds_named(es->kinds, entity->kind);
-    struct entity *e = table_find(&es->partitions[entity->pid], name_hash(entity->kind, entity->id),
-                                  (uint8_t)(k - es->kinds->all), entity->id);
+    struct entity *e =
+        table_find(&es->partitions[entity->partition_id], name_hash(entity->kind, entity->id),
+                   (uint8_t)(k - es->kinds->all), entity->id);
     if (e == NULL || e->phase != ENTITY_ACTIVE || e->in_transaction || entity__plans(e) == NULL)
         return;
     if (why != NULL && how == RETRY_FAILED)

@@ -74,7 +74,7 @@ bool lock_take_old_row(struct entities *es, struct entity_lock *lock, struct are
     struct entity *e = lock->e;
     const struct savepoint *s = lock->base;
     const struct kind *k = &es->kinds->all[e->kind];
-    const struct ownership_entry *partition = &es->ownership->entries[lock->pid];
+    const struct ownership_entry *partition = &es->ownership->entries[lock->partition_id];
     INVARIANT(lock->holder == NULL && lock->given_version != 0 && lock->in_doubt);
     /* The row may outlive the savepoint, so it gets copies. */
     struct snapshot old = s->recorded.snapshot;
@@ -96,7 +96,7 @@ bool lock_take_old_row(struct entities *es, struct entity_lock *lock, struct are
     if (k->map != 0) /* even for a saved state, whose rows the transaction may have changed */
         tables_out__say(es, k, lock->e, arena, row);
     lock->gave_old_row = true;
-    versions__lose(es, lock->pid, partition->kept, row->version);
+    versions__lose(es, lock->partition_id, partition->kept, row->version);
     entities__note_doubt(es);
     return true;
 }

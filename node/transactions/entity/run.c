@@ -240,7 +240,9 @@ bool locks__begin_reminder(struct entities *es, struct entity *e, uint64_t plan,
     if (k->def->info == NULL || (!is_declared && !tables_out__reminder_transacts(es, e)))
         return true;
     const struct due_reminder reminder = {
-        .entity = {.pid = entity__pid(es, e), .kind = k->name, .id = {e->id, e->id_len}},
+        .entity = {.partition_id = entity__partition_id(es, e),
+                   .kind = k->name,
+                   .id = {e->id, e->id_len}},
         .entity_name = entity__name(es, e),
         .plan = plan,
         .method = k->worker == NULL ? troupe_bytes_of("reminder") : info__timed_method(info),

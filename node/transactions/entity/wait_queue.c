@@ -119,7 +119,8 @@ static void destroy(struct entities *es, struct wait_queue *a)
 
 bool locks_has_other_work(const struct entities *es, const struct message *m)
 {
-    const struct entity *e = table_find(&es->partitions[m->pid], m->hash, m->kind, message_id(m));
+    const struct entity *e =
+        table_find(&es->partitions[m->partition_id], m->hash, m->kind, message_id(m));
     return e != NULL && e->mailbox_n > 0;
 }
 
@@ -281,7 +282,8 @@ static bool return_messages(struct entities *es, struct wait_queue *a)
     if (list_is_empty(&a->messages))
         return true;
     const struct message *m = message_at(a->messages.next);
-    struct entity *e = table_find(&es->partitions[m->pid], m->hash, m->kind, message_id(m));
+    struct entity *e =
+        table_find(&es->partitions[m->partition_id], m->hash, m->kind, message_id(m));
     bool is_active = e != NULL && e->phase == ENTITY_ACTIVE;
     if (is_active && has_later_call_at_worker(es, e, a))
         return false;
@@ -316,7 +318,7 @@ uint64_t wait_queues_return(struct entities *es)
 }
 
 /* The wait queues themselves stay until their transactions have noticed. */
-bool wait_queues__return_partition(struct entities *es, uint32_t pid)
+bool wait_queues__return_partition(struct entities *es, uint32_t partition_id)
 {
     if (es->locks->wait_queues_n == 0)
         return true;
@@ -324,7 +326,8 @@ bool wait_queues__return_partition(struct entities *es, uint32_t pid)
     struct list *all = &es->locks->all_wait_queues;
     for (struct list *l = all->prev; l != all; l = l->prev) { /* the oldest ends up in front */
         struct wait_queue *a = LIST_ENTRY(l, struct wait_queue, link);
-        if (!list_is_empty(&a->messages) && message_at(a->messages.next)->pid == pid)
+        if (!list_is_empty(&a->messages) &&
+            message_at(a->messages.next)->partition_id == partition_id)
             returned &= return_messages(es, a);
     }
     return returned;

@@ -231,7 +231,8 @@ bool invocations_expire_started(struct entities *es, struct message *m)
     if (m->mailbox_n == NULL || es->kinds->all[m->kind].worker == NULL ||
         method_is_built_in(m->method))
         return false;
-    struct entity *e = table_find(&es->partitions[m->pid], m->hash, m->kind, message_id(m));
+    struct entity *e =
+        table_find(&es->partitions[m->partition_id], m->hash, m->kind, message_id(m));
     if (e == NULL || e->phase != ENTITY_ACTIVE)
         return false;
     struct worker_entity *a = e->state;

@@ -43,9 +43,9 @@ static bool has_work(const struct entities *es)
     return !list_is_empty(&es->invocations->queue) || invocations__have_questions(es);
 }
 
-static void gained(struct entities *es, uint32_t pid)
+static void gained(struct entities *es, uint32_t partition_id)
 {
-    es->invocations->again_until_ms[pid] = es->fx->now.wall_ms;
+    es->invocations->again_until_ms[partition_id] = es->fx->now.wall_ms;
 }
 
 static void forget(struct entities *es, struct entity *e)

@@ -46,7 +46,7 @@ static int start(struct troupe_ctx *ctx, struct troupe_bytes saved, bool is_new,
     a->state = troupe_bytes(copy, saved.len);
     a->offer_n = INVOCATION_CALLS_MAX;
     a->resumes = !is_new;
-    a->moved = !ownership_is_held(ctx->es->ownership, entity__pid(ctx->es, ctx->e));
+    a->moved = !ownership_is_held(ctx->es->ownership, entity__partition_id(ctx->es, ctx->e));
     a->begun = effects_random(ctx->es->fx);
     a->version = is_new ? ctx->kind->write_version : ctx->es->saved_version;
     invocations__take_code(ctx->es, a);
@@ -71,7 +71,8 @@ static void stop(struct troupe_ctx *ctx, void *state, enum troupe_stop_reason re
     struct worker_entity *a = state;
     (void)reason;
     if (a->info != NULL || !entity__is_clean(a->e)) /* a reminder's run may be lost */
-        ctx->es->invocations->again_until_ms[entity__pid(ctx->es, a->e)] = ctx->es->fx->now.wall_ms;
+        ctx->es->invocations->again_until_ms[entity__partition_id(ctx->es, a->e)] =
+            ctx->es->fx->now.wall_ms;
     if (invocation_is_asked(&a->invocation))
         invocation_recall(ctx->es->workers, &a->invocation);
     if (ctx->es->invocations->running == a)

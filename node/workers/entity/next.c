@@ -44,7 +44,7 @@ static bool next_goes_before_start(const struct entity *e)
 /* The lock wakes the entity again when it ends, or when its batch can take more. */
 static bool join_batch(struct entities *es, struct entity *e)
 {
-    if (partition__waits(es, entity__pid(es, e)) != 0)
+    if (partition__waits(es, entity__partition_id(es, e)) != 0)
         mailbox__return(es, e);
     if (!locks__admits_next(es, e))
         return false;
@@ -62,7 +62,7 @@ static bool go_one_step(struct entities *es, struct worker_entity *a)
         return invocations__run_held(es, a);
     if (e->in_transaction)
         return join_batch(es, e);
-    if (e->partial && partition__waits(es, entity__pid(es, e)) == 0)
+    if (e->partial && partition__waits(es, entity__partition_id(es, e)) == 0)
         return false; /* the end of the read wakes the entity */
     if (!entity__admits(es, e, INPUT_MESSAGE)) {
         mailbox__return(es, e); /* messages find out where the entity goes */

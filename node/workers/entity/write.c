@@ -72,7 +72,7 @@ static bool is_reminder_again(const struct worker_entity *a)
 {
     const struct plans *p = entity__plans(a->e);
     uint64_t until_ms =
-        a->es->invocations->again_until_ms[entity__pid(a->es, a->e)] + PLAN_CLOCK_STEP_MS;
+        a->es->invocations->again_until_ms[entity__partition_id(a->es, a->e)] + PLAN_CLOCK_STEP_MS;
     if (p == NULL)
         return true;
     const struct plan_task *t = a->info->method[0] == '\0' ? NULL : task_with_tag(p, a->info->tag);

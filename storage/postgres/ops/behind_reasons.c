@@ -16,7 +16,7 @@ static void add_keys(const struct pg_store *s, const struct store_request *r, st
     }
     pg_add_text(p, s->cluster);
     struct pg_array number = pg_add_array(p, PG_INT4_ARRAY, PG_INT4, n, n * 4);
-    struct pg_array pid = pg_add_array(p, PG_INT4_ARRAY, PG_INT4, n, n * 4);
+    struct pg_array partition_id = pg_add_array(p, PG_INT4_ARRAY, PG_INT4, n, n * 4);
     struct pg_array kind = pg_add_array(p, PG_TEXT_ARRAY, PG_TEXT, n, kinds);
     struct pg_array id = pg_add_array(p, PG_BYTEA_ARRAY, PG_BYTEA, n, ids);
     for (size_t i = 0; i < store__behind_count(r); i++) {
@@ -24,7 +24,7 @@ static void add_keys(const struct pg_store *s, const struct store_request *r, st
         if (key == NULL)
             continue;
         pg_put_int4(&number, (uint32_t)i);
-        pg_put_int4(&pid, key->pid);
+        pg_put_int4(&partition_id, key->partition_id);
         pg_put_bytes(&kind, key->kind);
         pg_put_bytes(&id, key->id);
     }

@@ -8,7 +8,7 @@ static void add_key(struct pg_params *p, const struct store_key *key)
 {
     pg_add_bytes(p, PG_TEXT, key->kind);
     pg_add_bytes(p, PG_BYTEA, key->id);
-    pg_add_int4(p, key->pid);
+    pg_add_int4(p, key->partition_id);
 }
 
 /* Adds words for people, who can do without a character. One that the database does not have would
@@ -78,7 +78,7 @@ int pg_blames_result(const struct pg_store *s, struct store_request *r, const PG
         struct store_blame *b = &list->blames[list->blames_n++];
         b->strikes = (uint32_t)pg_get_int(result, row, 0);
         b->age_ms = pg_get_int(result, row, 1);
-        b->key.pid = (store_pid)pg_get_int(result, row, 4);
+        b->key.partition_id = (store_partition_id)pg_get_int(result, row, 4);
         b->key.kind = arena_copy(r->arena, pg_get_bytes(result, row, 5));
         b->key.id = arena_copy(r->arena, pg_get_bytes(result, row, 6));
         if (!copy_texts(r, result, row, 2, 3, b) || b->key.kind.data == NULL ||

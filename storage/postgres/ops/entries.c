@@ -14,7 +14,7 @@ void pg_entries_params(const struct pg_store *s, const struct store_request *r, 
         tos += ranges[i].to.len > 0 ? ranges[i].to.len : sizeof end;
     }
     pg_add_text(p, s->cluster);
-    struct pg_array pid = pg_add_array(p, PG_INT4_ARRAY, PG_INT4, n, n * 4);
+    struct pg_array partition_id = pg_add_array(p, PG_INT4_ARRAY, PG_INT4, n, n * 4);
     struct pg_array number = pg_add_array(p, PG_INT8_ARRAY, PG_INT8, n, n * 8);
     struct pg_array from = pg_add_array(p, PG_BYTEA_ARRAY, PG_BYTEA, n, froms);
     struct pg_array to = pg_add_array(p, PG_BYTEA_ARRAY, PG_BYTEA, n, tos);
@@ -22,7 +22,7 @@ void pg_entries_params(const struct pg_store *s, const struct store_request *r, 
     struct pg_array limit = pg_add_array(p, PG_INT4_ARRAY, PG_INT4, n, n * 4);
     struct pg_array bytes = pg_add_array(p, PG_INT8_ARRAY, PG_INT8, n, n * 8);
     for (size_t i = 0; i < n; i++) {
-        pg_put_int4(&pid, ranges[i].pid);
+        pg_put_int4(&partition_id, ranges[i].partition_id);
         pg_put_int8(&number, ranges[i].number);
         pg_put_bytes(&from, ranges[i].from);
         pg_put_bytes(&to, ranges[i].to.len > 0 ? ranges[i].to : troupe_bytes(end, sizeof end));
@@ -62,7 +62,7 @@ void pg_reap_params(const struct pg_store *s, const struct store_request *r, str
     pg_add_text(p, s->cluster);
     pg_add_int4(p, r->u.reap.limit);
     pg_add_bool(p, r->u.reap.for_purge);
-    pg_add_int4(p, r->u.reap.pid);
+    pg_add_int4(p, r->u.reap.partition_id);
 }
 
 int pg_reap_result(const struct pg_store *s, struct store_request *r, const PGresult *result)

@@ -32,8 +32,8 @@ void pg_held_free(struct pg_held *held)
 static bool has_row(const struct pg_store *s, const struct pg_held *held,
                     const struct store_row *row)
 {
-    return row->key.pid < s->partitions && row->epoch != 0 &&
-           held->epochs[row->key.pid] == row->epoch;
+    return row->key.partition_id < s->partitions && row->epoch != 0 &&
+           held->epochs[row->key.partition_id] == row->epoch;
 }
 
 /* Forgets the partitions unless they are of this run and number. */
@@ -76,11 +76,12 @@ void pg_held_learn(const struct pg_store *s, const struct store_save *save, uint
     set_run(s, held, save->name, save->generation, takeovers);
     size_t fenced = 0;
     for (size_t i = 0; i < save->rows_n; i++) {
-        store_pid pid = save->rows[i].key.pid;
-        while (fenced < save->fenced_n && save->fenced[fenced] < pid)
+        store_partition_id partition_id = save->rows[i].key.partition_id;
+        while (fenced < save->fenced_n && save->fenced[fenced] < partition_id)
             fenced++;
-        if (pid < s->partitions && (fenced == save->fenced_n || save->fenced[fenced] != pid))
-            held->epochs[pid] = save->rows[i].epoch;
+        if (partition_id < s->partitions &&
+            (fenced == save->fenced_n || save->fenced[fenced] != partition_id))
+            held->epochs[partition_id] = save->rows[i].epoch;
     }
 }
 
@@ -110,6 +111,6 @@ void pg_held_learn_other(const struct pg_store *s, const struct store_run *run,
     held->next = s->held->next;
     s->held->next = held;
     set_run(s, held, run->name, run->generation, takeovers);
-    if (row->key.pid < s->partitions)
-        held->epochs[row->key.pid] = row->epoch;
+    if (row->key.partition_id < s->partitions)
+        held->epochs[row->key.partition_id] = row->epoch;
 }

@@ -11,10 +11,10 @@ void pg_hold_params(const struct pg_store *s, const struct store_request *r, str
     pg_add_text(p, s->cluster);
     pg_add_text(p, h->name);
     pg_add_int4(p, (uint32_t)h->what);
-    struct pg_array pids = pg_add_array(p, PG_INT4_ARRAY, PG_INT4, n, n * 4);
+    struct pg_array partition_ids = pg_add_array(p, PG_INT4_ARRAY, PG_INT4, n, n * 4);
     struct pg_array epochs = pg_add_array(p, PG_INT8_ARRAY, PG_INT8, n, n * 8);
     for (size_t i = 0; i < n; i++) {
-        pg_put_int4(&pids, h->partitions[i].pid);
+        pg_put_int4(&partition_ids, h->partitions[i].partition_id);
         pg_put_int8(&epochs, h->partitions[i].epoch);
     }
 }

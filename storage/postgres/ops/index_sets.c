@@ -59,7 +59,7 @@ static void add_entities(const struct store_save *save, const struct sizes *z, s
 {
     size_t n = z->entities_n;
     struct pg_array place = pg_add_array(p, PG_INT4_ARRAY, PG_INT4, n, n * 4);
-    struct pg_array pid = pg_add_array(p, PG_INT4_ARRAY, PG_INT4, n, n * 4);
+    struct pg_array partition_id = pg_add_array(p, PG_INT4_ARRAY, PG_INT4, n, n * 4);
     struct pg_array kind = pg_add_array(p, PG_TEXT_ARRAY, PG_TEXT, n, z->kinds);
     struct pg_array id = pg_add_array(p, PG_BYTEA_ARRAY, PG_BYTEA, n, z->ids);
     struct pg_array version = pg_add_array(p, PG_INT8_ARRAY, PG_INT8, n, n * 8);
@@ -68,7 +68,7 @@ static void add_entities(const struct store_save *save, const struct sizes *z, s
         if (!is_sent(row))
             continue;
         pg_put_int4(&place, i);
-        pg_put_int4(&pid, row->key.pid);
+        pg_put_int4(&partition_id, row->key.partition_id);
         pg_put_bytes(&kind, row->key.kind);
         pg_put_bytes(&id, row->key.id);
         pg_put_int8(&version, row->version);

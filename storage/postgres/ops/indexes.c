@@ -20,11 +20,12 @@ static int check_tables(const struct pg_store *s, struct store_request *r, const
                                   : pg_restored_check(s, r, pg_get_int(result, 0, 0));
 }
 
-static void add_pids(struct pg_params *p, const store_pid *pids, size_t n)
+static void add_partition_ids(struct pg_params *p, const store_partition_id *partition_ids,
+                              size_t n)
 {
     struct pg_array array = pg_add_array(p, PG_INT4_ARRAY, PG_INT4, n, n * 4);
     for (size_t i = 0; i < n; i++)
-        pg_put_int4(&array, pids[i]);
+        pg_put_int4(&array, partition_ids[i]);
 }
 
 /* ---- QUERY ---- */
@@ -187,20 +188,21 @@ static void scan_params(const struct pg_store *s, const struct store_request *r,
     pg_add_int8(p, of_kind ? 0 : scan->number);
     pg_add_bytes(p, PG_BYTEA, store__scanned_key(scan));
     pg_add_bytes(p, PG_TEXT, scan->kind);
-    add_pids(p, scan->pids, of_kind ? scan->pids_n : 0);
+    add_partition_ids(p, scan->partition_ids, of_kind ? scan->partition_ids_n : 0);
     pg_add_bytes(p, PG_BYTEA, scan->after.id);
     pg_add_int4(p, scan->rows_max + 1);
 }
 
 static int scan_result(const struct pg_store *s, struct store_request *r, const PGresult *result)
 {
-    enum { PID, ID, DELETED };
+    enum { PARTITION_ID, ID, DELETED };
     size_t examined_n = 0;
     r->u.index_scan.keys_n = 0;
     r->u.index_scan.more = false;
     for (int at = 1; r->error == 0 && at < PQntuples(result); at++)
-        store__add_scanned(r, (store_pid)pg_get_int(result, at, PID), pg_get_bytes(result, at, ID),
-                           pg_get_bool(result, at, DELETED), &examined_n);
+        store__add_scanned(r, (store_partition_id)pg_get_int(result, at, PARTITION_ID),
+                           pg_get_bytes(result, at, ID), pg_get_bool(result, at, DELETED),
+                           &examined_n);
     return r->error != 0 ? r->error : check_tables(s, r, result);
 }
 
@@ -208,14 +210,14 @@ static void built_params(const struct pg_store *s, const struct store_request *r
                          struct pg_params *p)
 {
     const struct store_index_built *built = &r->u.index_built;
-    size_t n = built->pids_n;
+    size_t n = built->partition_ids_n;
     pg_add_text(p, s->cluster);
     pg_add_text(p, built->name);
     pg_add_int8(p, built->generation);
     pg_add_int8(p, built->number);
     pg_add_int4(p, built->build);
     pg_add_int4(p, index_tag(built->number, INDEX_KEY_MISSING));
-    add_pids(p, built->pids, n);
+    add_partition_ids(p, built->partition_ids, n);
     struct pg_array epochs = pg_add_array(p, PG_INT8_ARRAY, PG_INT8, n, n * 8);
     for (size_t i = 0; i < n; i++)
         pg_put_int8(&epochs, built->epochs[i]);

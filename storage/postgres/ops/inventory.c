@@ -13,8 +13,8 @@ void pg_list_params(const struct pg_store *s, const struct store_request *r, str
     struct troupe_bytes empty = troupe_bytes_of("");
     struct troupe_bytes first = list->kind.len > 0 ? list->kind : empty;
     pg_add_text(p, s->cluster);
-    pg_add_int8(p, list->after.pid);
-    pg_add_int8(p, (uint64_t)list->after.pid + PARTITIONS_AT_ONCE - 1);
+    pg_add_int8(p, list->after.partition_id);
+    pg_add_int8(p, (uint64_t)list->after.partition_id + PARTITIONS_AT_ONCE - 1);
     pg_add_bytes(p, PG_TEXT, behind ? list->after.kind : first);
     pg_add_bytes(p, PG_BYTEA, behind ? list->after.id : empty);
     pg_add_bytes(p, PG_TEXT, first);
@@ -29,7 +29,7 @@ static bool read_row(struct arena *a, const PGresult *result, int i, struct stor
 {
     int64_t age_ms = (int64_t)pg_get_int(result, i, 4);
     *out = (struct store_listed){
-        .key = {.pid = (store_pid)pg_get_int(result, i, 0),
+        .key = {.partition_id = (store_partition_id)pg_get_int(result, i, 0),
                 .kind = arena_copy(a, pg_get_bytes(result, i, 1)),
                 .id = arena_copy(a, pg_get_bytes(result, i, 2))},
         .age_ms = age_ms < 0 ? UINT64_MAX : (uint64_t)age_ms,
@@ -51,8 +51,8 @@ int pg_list_result(const struct pg_store *s, struct store_request *r, const PGre
     list->rows = arena_alloc(r->arena, ((size_t)n + 1) * sizeof *list->rows);
     if (list->rows == NULL)
         return store__fail_memory(r);
-    list->next = (struct store_key){.pid = list->after.pid + PARTITIONS_AT_ONCE};
-    list->more = list->next.pid < s->partitions;
+    list->next = (struct store_key){.partition_id = list->after.partition_id + PARTITIONS_AT_ONCE};
+    list->more = list->next.partition_id < s->partitions;
     for (int i = 0; i < n; i++) {
         struct store_listed row;
         if (!read_row(r->arena, result, i, &row))
@@ -83,7 +83,7 @@ void pg_purge_params(const struct pg_store *s, const struct store_request *r, st
     const struct store_purge *purge = &r->u.purge;
     pg_before_purge_params(s, r, p);
     pg_add_int8(p, purge->epoch);
-    pg_add_int8(p, purge->key.pid);
+    pg_add_int8(p, purge->key.partition_id);
     pg_add_bytes(p, PG_TEXT, purge->key.kind);
     pg_add_bytes(p, PG_BYTEA, purge->key.id);
     pg_add_int8(p, store_mark_hash(purge->mark_secret, &purge->key));
@@ -125,11 +125,11 @@ void pg_sweep_params(const struct pg_store *s, const struct store_request *r, st
         ids += sweep->keys[i].id.len;
     }
     pg_add_text(p, s->cluster);
-    struct pg_array pid = pg_add_array(p, PG_INT4_ARRAY, PG_INT4, n, n * 4);
+    struct pg_array partition_id = pg_add_array(p, PG_INT4_ARRAY, PG_INT4, n, n * 4);
     struct pg_array kind = pg_add_array(p, PG_TEXT_ARRAY, PG_TEXT, n, kinds);
     struct pg_array id = pg_add_array(p, PG_BYTEA_ARRAY, PG_BYTEA, n, ids);
     for (size_t i = 0; i < n; i++) {
-        pg_put_int4(&pid, sweep->keys[i].pid);
+        pg_put_int4(&partition_id, sweep->keys[i].partition_id);
         pg_put_bytes(&kind, sweep->keys[i].kind);
         pg_put_bytes(&id, sweep->keys[i].id);
     }

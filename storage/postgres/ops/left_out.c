@@ -80,7 +80,7 @@ void pg_history_check_params(const struct pg_store *s, const struct store_reques
     pg_add_text(p, s->cluster);
     add_server(s, store_server_limit(r), p);
     struct pg_array place = pg_add_array(p, PG_INT4_ARRAY, PG_INT4, n, n * 4);
-    struct pg_array pid = pg_add_array(p, PG_INT4_ARRAY, PG_INT4, n, n * 4);
+    struct pg_array partition_id = pg_add_array(p, PG_INT4_ARRAY, PG_INT4, n, n * 4);
     struct pg_array kind = pg_add_array(p, PG_TEXT_ARRAY, PG_TEXT, n, kinds);
     struct pg_array id = pg_add_array(p, PG_BYTEA_ARRAY, PG_BYTEA, n, ids);
     struct pg_array epoch = pg_add_array(p, PG_INT8_ARRAY, PG_INT8, n, n * 8);
@@ -93,7 +93,7 @@ void pg_history_check_params(const struct pg_store *s, const struct store_reques
         if (!is_checked(row))
             continue;
         pg_put_int4(&place, (uint32_t)i);
-        pg_put_int4(&pid, row->key.pid);
+        pg_put_int4(&partition_id, row->key.partition_id);
         pg_put_bytes(&kind, row->key.kind);
         pg_put_bytes(&id, row->key.id);
         pg_put_int8(&epoch, row->epoch);

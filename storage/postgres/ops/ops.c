@@ -399,7 +399,7 @@ int pg_op_reserve(struct store_request *r)
     struct store_save *save = &r->u.save;
     if (r->op == STORE_CLAIM) {
         claim->claimed_n = 0;
-        claim->claimed = arena_alloc(r->arena, claim->pids_n * sizeof *claim->claimed);
+        claim->claimed = arena_alloc(r->arena, claim->partition_ids_n * sizeof *claim->claimed);
         return claim->claimed == NULL ? store__fail_memory(r) : 0;
     }
     if (r->op == STORE_TRANSFER) {

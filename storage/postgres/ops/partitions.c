@@ -10,10 +10,10 @@ void pg_claim_params(const struct pg_store *s, const struct store_request *r, st
     pg_add_text(p, s->cluster);
     pg_add_text(p, claim->name);
     pg_add_int8(p, claim->generation);
-    struct pg_array pids =
-        pg_add_array(p, PG_INT4_ARRAY, PG_INT4, claim->pids_n, claim->pids_n * 4);
-    for (size_t i = 0; i < claim->pids_n; i++)
-        pg_put_int4(&pids, claim->pids[i]);
+    struct pg_array partition_ids =
+        pg_add_array(p, PG_INT4_ARRAY, PG_INT4, claim->partition_ids_n, claim->partition_ids_n * 4);
+    for (size_t i = 0; i < claim->partition_ids_n; i++)
+        pg_put_int4(&partition_ids, claim->partition_ids[i]);
     pg_add_bool(p, claim->impatient);
 }
 
@@ -25,19 +25,22 @@ int pg_claim_result(const struct pg_store *s, struct store_request *r, const PGr
     if (rows == 0)
         return store__fail(r, TROUPE_EFENCED, "'%s' may not claim: its lease is gone", claim->name);
     claim->claimed_n = claim->awaited_n = claim->missed_n = 0;
-    for (int row = 1; row < rows && (size_t)row <= claim->pids_n;
+    for (int row = 1; row < rows && (size_t)row <= claim->partition_ids_n;
          row++) { /* the first one only says that we are alive */
-        store_pid pid = (store_pid)pg_get_int(result, row, 0);
+        store_partition_id partition_id = (store_partition_id)pg_get_int(result, row, 0);
         uint64_t epoch = pg_get_int(result, row, 1);
         if (PQgetisnull(result, row, 3)) {
-            claim->claimed[claim->claimed_n++] = (struct store_claimed){
-                .pid = pid, .epoch = epoch, .epoch_prev = pg_get_int(result, row, 2)};
+            claim->claimed[claim->claimed_n++] =
+                (struct store_claimed){.partition_id = partition_id,
+                                       .epoch = epoch,
+                                       .epoch_prev = pg_get_int(result, row, 2)};
             continue;
         }
         struct troupe_bytes owner = pg_get_bytes(result, row, 3);
         struct store_awaited held = {
-            .pid = pid, .epoch = epoch, .hold = pg_get_int(result, row, 4)};
-        if (!(held.hold == 0 ? store__miss(r, pid, epoch, owner) : store__await(r, held, owner)))
+            .partition_id = partition_id, .epoch = epoch, .hold = pg_get_int(result, row, 4)};
+        if (!(held.hold == 0 ? store__miss(r, partition_id, epoch, owner)
+                             : store__await(r, held, owner)))
             return store__fail(r, TROUPE_EOUTCOME, "out of memory for the result of a claim");
     }
     return 0;
@@ -54,10 +57,10 @@ void pg_transfer_params(const struct pg_store *s, const struct store_request *r,
     pg_add_text(p, t->to);
     pg_add_int8(p, t->to_generation);
     pg_add_int4(p, (uint32_t)t->cause);
-    struct pg_array pids = pg_add_array(p, PG_INT4_ARRAY, PG_INT4, n, n * 4);
+    struct pg_array partition_ids = pg_add_array(p, PG_INT4_ARRAY, PG_INT4, n, n * 4);
     struct pg_array epochs = pg_add_array(p, PG_INT8_ARRAY, PG_INT8, n, n * 8);
     for (size_t i = 0; i < n; i++) {
-        pg_put_int4(&pids, t->moves[i].pid);
+        pg_put_int4(&partition_ids, t->moves[i].partition_id);
         pg_put_int8(&epochs, t->moves[i].epoch);
     }
 }
@@ -72,7 +75,7 @@ int pg_transfer_result(const struct pg_store *s, struct store_request *r, const 
     t->moved_n = 0;
     for (int row = 1; row < rows && t->moved_n < t->moves_n; row++) { /* as in a claim */
         t->moved[t->moved_n++] = (struct store_move){
-            .pid = (store_pid)pg_get_int(result, row, 0),
+            .partition_id = (store_partition_id)pg_get_int(result, row, 0),
             .epoch = pg_get_int(result, row, 1),
         };
     }
@@ -82,7 +85,7 @@ int pg_transfer_result(const struct pg_store *s, struct store_request *r, const 
 void pg_history_params(const struct pg_store *s, const struct store_request *r, struct pg_params *p)
 {
     pg_add_text(p, s->cluster);
-    pg_add_int4(p, r->u.history.pid);
+    pg_add_int4(p, r->u.history.partition_id);
 }
 
 int pg_history_result(const struct pg_store *s, struct store_request *r, const PGresult *result)
@@ -135,10 +138,10 @@ static int node_of(struct store_request *r, const PGresult *result, int row, str
 }
 
 /* A partition's key as a text that tells which row is meant. */
-static int fail_partition(struct store_request *r, uint64_t pid)
+static int fail_partition(struct store_request *r, uint64_t partition_id)
 {
     char key[24];
-    snprintf(key, sizeof key, "%llu", (unsigned long long)pid);
+    snprintf(key, sizeof key, "%llu", (unsigned long long)partition_id);
     return pg_op_fail_row(r, "partition", key);
 }
 

@@ -13,14 +13,14 @@ void pg_load_params(const struct pg_store *s, const struct store_request *r, str
         ids += load->keys[i].id.len;
     }
     pg_add_text(p, s->cluster);
-    struct pg_array pid = pg_add_array(p, PG_INT4_ARRAY, PG_INT4, n, n * 4);
+    struct pg_array partition_id = pg_add_array(p, PG_INT4_ARRAY, PG_INT4, n, n * 4);
     struct pg_array kind = pg_add_array(p, PG_TEXT_ARRAY, PG_TEXT, n, kinds);
     struct pg_array id = pg_add_array(p, PG_BYTEA_ARRAY, PG_BYTEA, n, ids);
     struct pg_array mark = pg_add_array(p, PG_INT8_ARRAY, PG_INT8, n, n * 8);
     pg_add_bool(p, load->bare);
     for (size_t i = 0; i < n; i++) {
         pg_put_int8(&mark, store_mark_hash(load->mark_secret, &load->keys[i]));
-        pg_put_int4(&pid, load->keys[i].pid);
+        pg_put_int4(&partition_id, load->keys[i].partition_id);
         pg_put_bytes(&kind, load->keys[i].kind);
         pg_put_bytes(&id, load->keys[i].id);
     }
@@ -86,10 +86,10 @@ void pg_recent_params(const struct pg_store *s, const struct store_request *r, s
 {
     const struct store_recent *recent = &r->u.recent;
     pg_add_text(p, s->cluster);
-    struct pg_array pids =
-        pg_add_array(p, PG_INT4_ARRAY, PG_INT4, recent->pids_n, recent->pids_n * 4);
-    for (size_t i = 0; i < recent->pids_n; i++)
-        pg_put_int4(&pids, recent->pids[i]);
+    struct pg_array partition_ids = pg_add_array(p, PG_INT4_ARRAY, PG_INT4, recent->partition_ids_n,
+                                                 recent->partition_ids_n * 4);
+    for (size_t i = 0; i < recent->partition_ids_n; i++)
+        pg_put_int4(&partition_ids, recent->partition_ids[i]);
     struct pg_array kind = pg_add_array(p, PG_TEXT_ARRAY, PG_TEXT, 1, recent->after.kind.len);
     pg_put_bytes(&kind, recent->after.kind);
     struct pg_array id = pg_add_array(p, PG_BYTEA_ARRAY, PG_BYTEA, 1, recent->after.id.len);
@@ -100,7 +100,7 @@ void pg_recent_params(const struct pg_store *s, const struct store_request *r, s
 
 static bool copy_key(const PGresult *result, int row, struct arena *a, struct store_key *key)
 {
-    *key = (struct store_key){.pid = (store_pid)pg_get_int(result, row, 1),
+    *key = (struct store_key){.partition_id = (store_partition_id)pg_get_int(result, row, 1),
                               .kind = arena_copy(a, pg_get_bytes(result, row, 2)),
                               .id = arena_copy(a, pg_get_bytes(result, row, 3))};
     return key->kind.data != NULL && key->id.data != NULL;

@@ -85,20 +85,20 @@ unsigned pg_save_statements(const struct pg_store *s, const struct store_request
     return n + pg_tables_statements(r, statements + n);
 }
 
-/* The batch's partitions, each once, with the epoch that its rows bear. The rows are sorted by pid,
- * and all rows of a pid bear the same epoch (store__check_request). */
+/* The batch's partitions, each once, with the epoch that its rows bear. The rows are sorted by
+ * partition, and all rows of a partition bear the same epoch (store__check_request). */
 static void add_fence(const struct store_save *save, struct pg_params *p)
 {
     size_t n = 0;
     for (size_t i = 0; i < save->rows_n; i++)
-        n += i == 0 || save->rows[i].key.pid != save->rows[i - 1].key.pid;
-    struct pg_array pids = pg_add_array(p, PG_INT4_ARRAY, PG_INT4, n, n * 4);
+        n += i == 0 || save->rows[i].key.partition_id != save->rows[i - 1].key.partition_id;
+    struct pg_array partition_ids = pg_add_array(p, PG_INT4_ARRAY, PG_INT4, n, n * 4);
     struct pg_array epochs = pg_add_array(p, PG_INT8_ARRAY, PG_INT8, n, n * 8);
     for (size_t i = 0; i < save->rows_n; i++) {
         const struct store_row *row = &save->rows[i];
-        if (i > 0 && row->key.pid == save->rows[i - 1].key.pid)
+        if (i > 0 && row->key.partition_id == save->rows[i - 1].key.partition_id)
             continue;
-        pg_put_int4(&pids, row->key.pid);
+        pg_put_int4(&partition_ids, row->key.partition_id);
         pg_put_int8(&epochs, row->epoch);
     }
 }
@@ -138,7 +138,7 @@ void pg_add_rows(const struct store_save *save, struct pg_params *p)
         states += save->rows[i].state.len;
         dedups += dedup_of(save, &save->rows[i], p).len;
     }
-    struct pg_array pid = pg_add_array(p, PG_INT4_ARRAY, PG_INT4, n, n * 4);
+    struct pg_array partition_id = pg_add_array(p, PG_INT4_ARRAY, PG_INT4, n, n * 4);
     struct pg_array kind = pg_add_array(p, PG_TEXT_ARRAY, PG_TEXT, n, kinds);
     struct pg_array id = pg_add_array(p, PG_BYTEA_ARRAY, PG_BYTEA, n, ids);
     struct pg_array epoch = pg_add_array(p, PG_INT8_ARRAY, PG_INT8, n, n * 8);
@@ -148,7 +148,7 @@ void pg_add_rows(const struct store_save *save, struct pg_params *p)
     struct pg_array dedup = pg_add_array(p, PG_BYTEA_ARRAY, PG_BYTEA, n, dedups);
     for (size_t i = 0; i < n; i++) {
         const struct store_row *row = &save->rows[i];
-        pg_put_int4(&pid, row->key.pid);
+        pg_put_int4(&partition_id, row->key.partition_id);
         pg_put_bytes(&kind, row->key.kind);
         pg_put_bytes(&id, row->key.id);
         pg_put_int8(&epoch, row->epoch);
@@ -221,7 +221,7 @@ void pg_save_one_params(const struct pg_store *s, const struct store_request *r,
 {
     const struct store_row *row = &r->u.save.rows[0];
     pg_add_own_fence(s, &r->u.save, p);
-    pg_add_int4(p, row->key.pid);
+    pg_add_int4(p, row->key.partition_id);
     pg_add_bytes(p, PG_TEXT, row->key.kind);
     pg_add_bytes(p, PG_BYTEA, row->key.id);
     pg_add_int8(p, row->epoch);
@@ -288,10 +288,10 @@ int pg_save_one_result(const struct pg_store *s, struct store_request *r, const 
     return 0;
 }
 
-enum { LOCKED = 1 << 30 }; /* in the place of a pid */
+enum { LOCKED = 1 << 30 }; /* in the place of a partition id */
 
-/* Behind the pids, of a save that went around them: the rows that are locked, by number from 1 on,
- * some perhaps twice. */
+/* Behind the partition ids, of a save that went around them: the rows that are locked, by number
+ * from 1 on, some perhaps twice. */
 static void read_locked(struct store_request *r, const PGresult *result, int at)
 {
     struct store_save *save = &r->u.save;
@@ -314,7 +314,7 @@ static void count_left_out(struct store_save *save)
     }
 }
 
-/* The answer: first the number of rows applied, then the pids that the fence let through,
+/* The answer: first the number of rows applied, then the partition ids that the fence let through,
  * ascending, as the rows are. */
 int pg_save_result(const struct pg_store *s, struct store_request *r, const PGresult *result)
 {
@@ -329,12 +329,12 @@ int pg_save_result(const struct pg_store *s, struct store_request *r, const PGre
     bool fenced_in = false;
     int at = 1;
     for (size_t i = 0; i < save->rows_n; i++) {
-        uint32_t pid = save->rows[i].key.pid;
-        if (i == 0 || pid != save->rows[i - 1].key.pid) {
-            fenced_in = at < PQntuples(result) && pg_get_int(result, at, 0) == pid;
+        uint32_t partition_id = save->rows[i].key.partition_id;
+        if (i == 0 || partition_id != save->rows[i - 1].key.partition_id) {
+            fenced_in = at < PQntuples(result) && pg_get_int(result, at, 0) == partition_id;
             at += fenced_in;
             if (!fenced_in)
-                save->fenced[save->fenced_n++] = pid;
+                save->fenced[save->fenced_n++] = partition_id;
         }
         kept += fenced_in;
         if (!fenced_in) { /* whatever an earlier attempt has found */

@@ -159,14 +159,14 @@ void pg_add_sections(const struct store_save *save, struct pg_params *p)
         ids += save->rows[i].key.id.len;
     }
     struct pg_array place = pg_add_array(p, PG_INT4_ARRAY, PG_INT4, n, n * 4);
-    struct pg_array pid = pg_add_array(p, PG_INT4_ARRAY, PG_INT4, n, n * 4);
+    struct pg_array partition_id = pg_add_array(p, PG_INT4_ARRAY, PG_INT4, n, n * 4);
     struct pg_array kind = pg_add_array(p, PG_TEXT_ARRAY, PG_TEXT, n, kinds);
     struct pg_array id = pg_add_array(p, PG_BYTEA_ARRAY, PG_BYTEA, n, ids);
     for (size_t i = 0; i < save->rows_n; i++) {
         if (!is_sent(&save->rows[i]))
             continue;
         pg_put_int4(&place, (uint32_t)i);
-        pg_put_int4(&pid, save->rows[i].key.pid);
+        pg_put_int4(&partition_id, save->rows[i].key.partition_id);
         pg_put_bytes(&kind, save->rows[i].key.kind);
         pg_put_bytes(&id, save->rows[i].key.id);
     }

@@ -10,10 +10,10 @@ static void read_params(const struct pg_store *s, const struct store_request *r,
         ids += read->keys[i].id.len;
     pg_add_text(p, s->cluster);
     pg_add_bytes(p, PG_TEXT, read->kind);
-    struct pg_array pid = pg_add_array(p, PG_INT4_ARRAY, PG_INT4, n, n * 4);
+    struct pg_array partition_id = pg_add_array(p, PG_INT4_ARRAY, PG_INT4, n, n * 4);
     struct pg_array id = pg_add_array(p, PG_BYTEA_ARRAY, PG_BYTEA, n, ids);
     for (size_t i = 0; i < n; i++) {
-        pg_put_int4(&pid, read->keys[i].pid);
+        pg_put_int4(&partition_id, read->keys[i].partition_id);
         pg_put_bytes(&id, read->keys[i].id);
     }
 }

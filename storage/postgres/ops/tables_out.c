@@ -84,7 +84,7 @@ static void add_rows(struct pg_params *p, struct store_tables_write all)
         ids += row->key.id.len;
         jsons += row->json.len;
     }
-    struct pg_array pid = pg_add_array(p, PG_INT4_ARRAY, PG_INT4, n, n * 4);
+    struct pg_array partition_id = pg_add_array(p, PG_INT4_ARRAY, PG_INT4, n, n * 4);
     struct pg_array kind = pg_add_array(p, PG_TEXT_ARRAY, PG_TEXT, n, kinds);
     struct pg_array id = pg_add_array(p, PG_BYTEA_ARRAY, PG_BYTEA, n, ids);
     struct pg_array epoch = pg_add_array(p, PG_INT8_ARRAY, PG_INT8, n, n * 8);
@@ -96,7 +96,7 @@ static void add_rows(struct pg_params *p, struct store_tables_write all)
     for (const struct store_row *row = all.rows; row < all.rows + all.rows_n; row++) {
         if (row->tables == STORE_TABLES_NOTHING)
             continue;
-        pg_put_int4(&pid, row->key.pid);
+        pg_put_int4(&partition_id, row->key.partition_id);
         pg_put_bytes(&kind, row->key.kind);
         pg_put_bytes(&id, row->key.id);
         pg_put_int8(&epoch, row->epoch);
@@ -128,10 +128,10 @@ static void behind_params(const struct pg_store *s, const struct store_request *
 {
     const struct store_behind *behind = &r->u.behind;
     pg_add_text(p, s->cluster);
-    struct pg_array pids =
-        pg_add_array(p, PG_INT4_ARRAY, PG_INT4, behind->pids_n, behind->pids_n * 4);
-    for (size_t i = 0; i < behind->pids_n; i++)
-        pg_put_int4(&pids, behind->pids[i]);
+    struct pg_array partition_ids = pg_add_array(p, PG_INT4_ARRAY, PG_INT4, behind->partition_ids_n,
+                                                 behind->partition_ids_n * 4);
+    for (size_t i = 0; i < behind->partition_ids_n; i++)
+        pg_put_int4(&partition_ids, behind->partition_ids[i]);
     pg_add_int4(p, behind->rows_max);
     pg_add_int4(p, BEHIND_BYTES);
     pg_add_bool(p, behind->counts);
@@ -160,7 +160,7 @@ static int behind_result(const struct pg_store *s, struct store_request *r, cons
     bool failed = behind->rows == NULL || behind->kinds == NULL;
     for (int i = 0; i < rows_n && !failed; i++) {
         struct store_row *row = &behind->rows[i];
-        row->key.pid = (store_pid)pg_get_int(result, i, 0);
+        row->key.partition_id = (store_partition_id)pg_get_int(result, i, 0);
         row->key.kind = copy(r, result, i, 1, &failed);
         row->key.id = copy(r, result, i, 2, &failed);
         row->epoch = pg_get_int(result, i, 3);

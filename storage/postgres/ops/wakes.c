@@ -24,7 +24,7 @@ static void add_wakes(const struct store_save *save, struct pg_params *p)
         kinds += row->key.kind.len;
         ids += row->key.id.len;
     }
-    struct pg_array pid = pg_add_array(p, PG_INT4_ARRAY, PG_INT4, n, n * 4);
+    struct pg_array partition_id = pg_add_array(p, PG_INT4_ARRAY, PG_INT4, n, n * 4);
     struct pg_array kind = pg_add_array(p, PG_TEXT_ARRAY, PG_TEXT, n, kinds);
     struct pg_array id = pg_add_array(p, PG_BYTEA_ARRAY, PG_BYTEA, n, ids);
     struct pg_array due = pg_add_array(p, PG_INT8_ARRAY, PG_INT8, n, n * 8);
@@ -35,7 +35,7 @@ static void add_wakes(const struct store_save *save, struct pg_params *p)
         const struct store_row *row = &save->rows[i];
         if (!row->wake.changed)
             continue;
-        pg_put_int4(&pid, row->key.pid);
+        pg_put_int4(&partition_id, row->key.partition_id);
         pg_put_bytes(&kind, row->key.kind);
         pg_put_bytes(&id, row->key.id);
         pg_put_int8(&due, row->wake.due_ms);
@@ -72,7 +72,7 @@ static struct store_wake_row *read_wakes(struct store_request *r, const PGresult
     struct store_wake_row *rows = arena_alloc(r->arena, n * sizeof *rows);
     for (int i = 0; rows != NULL && i < (int)n; i++) {
         rows[i] = (struct store_wake_row){
-            .key = {.pid = (store_pid)pg_get_int(result, i, 0),
+            .key = {.partition_id = (store_partition_id)pg_get_int(result, i, 0),
                     .kind = arena_copy(r->arena, pg_get_bytes(result, i, 1)),
                     .id = arena_copy(r->arena, pg_get_bytes(result, i, 2))},
             .wake = {.due_ms = pg_get_int(result, i, 3),
@@ -94,10 +94,10 @@ void pg_wakes_params(const struct pg_store *s, const struct store_request *r, st
     const struct store_wake_row *after = &wakes->after;
     bool behind = after->key.kind.len > 0;
     pg_add_text(p, s->cluster);
-    struct pg_array pids =
-        pg_add_array(p, PG_INT4_ARRAY, PG_INT4, wakes->pids_n, wakes->pids_n * 4);
-    for (size_t i = 0; i < wakes->pids_n; i++)
-        pg_put_int4(&pids, wakes->pids[i]);
+    struct pg_array partition_ids =
+        pg_add_array(p, PG_INT4_ARRAY, PG_INT4, wakes->partition_ids_n, wakes->partition_ids_n * 4);
+    for (size_t i = 0; i < wakes->partition_ids_n; i++)
+        pg_put_int4(&partition_ids, wakes->partition_ids[i]);
     pg_add_int8(p, wakes->until_ms);
     pg_add_int8(p, behind ? after->wake.due_ms : 0);
     pg_add_bytes(p, PG_TEXT, behind ? after->key.kind : troupe_bytes_of(""));

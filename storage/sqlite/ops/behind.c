@@ -7,9 +7,9 @@
 
 enum { STATES_BYTES_MAX = 4 << 20 /* of one answer, but for its last row */ };
 
-static int compare_pids(const void *a, const void *b)
+static int compare_partition_ids(const void *a, const void *b)
 {
-    store_pid x = *(const store_pid *)a, y = *(const store_pid *)b;
+    store_partition_id x = *(const store_partition_id *)a, y = *(const store_partition_id *)b;
     return (x > y) - (x < y);
 }
 
@@ -17,7 +17,7 @@ static int compare_pids(const void *a, const void *b)
 static int read_due(struct sqlite_connection *c, struct store_request *r, sqlite3_stmt *due,
                     struct store_row *row)
 {
-    struct store_key key = {.pid = (store_pid)sqlite3_column_int64(due, 0),
+    struct store_key key = {.partition_id = (store_partition_id)sqlite3_column_int64(due, 0),
                             .kind = arena_copy(r->arena, sqlite__column_bytes(due, 1)),
                             .id = arena_copy(r->arena, sqlite__column_bytes(due, 2))};
     *row = (struct store_row){.key = key, .deleted = true};
@@ -40,8 +40,9 @@ static int read_rows(struct sqlite_connection *c, struct store_request *r)
     int rc = 0;
     while (rc == 0 && b->rows_n < b->rows_max && bytes < STATES_BYTES_MAX &&
            sqlite3_step(s) == SQLITE_ROW) {
-        store_pid pid = (store_pid)sqlite3_column_int64(s, 0);
-        if (bsearch(&pid, b->pids, b->pids_n, sizeof pid, compare_pids) == NULL)
+        store_partition_id partition_id = (store_partition_id)sqlite3_column_int64(s, 0);
+        if (bsearch(&partition_id, b->partition_ids, b->partition_ids_n, sizeof partition_id,
+                    compare_partition_ids) == NULL)
             continue;
         struct store_row *row = &b->rows[b->rows_n++];
         rc = read_due(c, r, s, row);
@@ -103,7 +104,7 @@ int sqlite__behind(struct sqlite_connection *c, struct store_request *r)
     if (b->rows == NULL)
         return store__fail_memory(r);
     int rc = sqlite__find_cluster(c, r);
-    if (rc == 0 && b->pids_n > 0)
+    if (rc == 0 && b->partition_ids_n > 0)
         rc = read_rows(c, r);
     return rc == 0 && b->counts ? read_kinds(c, r) : rc;
 }

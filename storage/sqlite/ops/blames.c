@@ -8,7 +8,7 @@
 
 static void bind_key(sqlite3_stmt *s, const struct store_key *key)
 {
-    sqlite3_bind_int64(s, 2, key->pid);
+    sqlite3_bind_int64(s, 2, key->partition_id);
     sqlite__bind_text(s, 3, key->kind);
     sqlite__bind_text(s, 4, key->id);
 }
@@ -119,7 +119,7 @@ static int read_listed(struct sqlite_connection *c, struct store_request *r, sql
     int rc = read_blame(c, r, s, blame);
     if (rc != 0)
         return rc;
-    blame->key.pid = (store_pid)sqlite3_column_int64(s, 4);
+    blame->key.partition_id = (store_partition_id)sqlite3_column_int64(s, 4);
     blame->key.kind = arena_copy(r->arena, sqlite__column_bytes(s, 5));
     blame->key.id = arena_copy(r->arena, sqlite__column_bytes(s, 6));
     return blame->key.kind.data == NULL || blame->key.id.data == NULL ? store__fail_memory(r) : 0;

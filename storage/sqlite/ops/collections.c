@@ -3,12 +3,12 @@
 #include "storage/request.h"
 #include "storage/sqlite/sqlite.h"
 
-int sqlite__find_applied(struct sqlite_connection *c, struct store_request *r, store_pid pid,
-                         uint64_t number, uint64_t *applied)
+int sqlite__find_applied(struct sqlite_connection *c, struct store_request *r,
+                         store_partition_id partition_id, uint64_t number, uint64_t *applied)
 {
     *applied = 0;
     sqlite3_stmt *s =
-        sqlite__bind(c, r, SQL_FIND_COLLECTION, SQLITE_VALUES(VALUE(pid), VALUE(number)));
+        sqlite__bind(c, r, SQL_FIND_COLLECTION, SQLITE_VALUES(VALUE(partition_id), VALUE(number)));
     if (s == NULL)
         return r->error;
     if (sqlite3_step(s) == SQLITE_ROW)
@@ -29,19 +29,20 @@ int sqlite__drop_collections(struct sqlite_connection *c, struct store_request *
         uint64_t number = (uint64_t)sqlite3_column_int64(s, 0);
         if (keep != NULL && store__lists(keep, number))
             continue;
-        rc = sqlite__run(c, r, SQL_DROP_COLLECTION, SQLITE_VALUES(VALUE(key->pid), VALUE(number)),
-                         NULL);
+        rc = sqlite__run(c, r, SQL_DROP_COLLECTION,
+                         SQLITE_VALUES(VALUE(key->partition_id), VALUE(number)), NULL);
         if (dropped_n != NULL)
             ++*dropped_n;
     }
     return sqlite3_reset(s) == SQLITE_OK ? rc : sqlite__fail(c, r);
 }
 
-static int apply_change(struct sqlite_connection *c, struct store_request *r, store_pid pid,
-                        uint64_t number, const struct section_change *change)
+static int apply_change(struct sqlite_connection *c, struct store_request *r,
+                        store_partition_id partition_id, uint64_t number,
+                        const struct section_change *change)
 {
     sqlite3_stmt *s = sqlite__bind(c, r, change->removed ? SQL_DELETE_ENTRY : SQL_PUT_ENTRY,
-                                   SQLITE_VALUES(VALUE(pid), VALUE(number)));
+                                   SQLITE_VALUES(VALUE(partition_id), VALUE(number)));
     if (s == NULL)
         return r->error;
     sqlite__bind_blob(s, 4, change->key);
@@ -64,7 +65,7 @@ static int apply(struct sqlite_connection *c, struct store_request *r, const str
                                        VALUE(one->hidden), VALUE(one->head), VALUE(one->low)),
                          NULL);
     for (struct troupe_bytes rest = one->changes; rc == 0 && section_next_change(&rest, &change);)
-        rc = apply_change(c, r, key->pid, one->number, &change);
+        rc = apply_change(c, r, key->partition_id, one->number, &change);
     return rc;
 }
 
@@ -76,7 +77,7 @@ int sqlite__save_collections(struct sqlite_connection *c, struct store_request *
     int rc = 0;
     section_of_row(row->envelope, &s);
     for (size_t i = 0; rc == 0 && i < s.n; i++) {
-        rc = sqlite__find_applied(c, r, row->key.pid, s.all[i].number, &applied[i]);
+        rc = sqlite__find_applied(c, r, row->key.partition_id, s.all[i].number, &applied[i]);
         row->gap |= rc == 0 && (applied[i] < s.all[i].base || applied[i] > s.all[i].head);
     }
     if (row->gap || only_checks)

@@ -22,12 +22,12 @@ static int read_range(struct sqlite_connection *c, struct store_request *r,
 {
     uint64_t applied;
     size_t bytes = 0;
-    int rc = sqlite__find_applied(c, r, range->pid, range->number, &applied);
+    int rc = sqlite__find_applied(c, r, range->partition_id, range->number, &applied);
     if (rc != 0 || applied == 0 || applied == APPLIED_DROPPED)
         return rc;
     range->applied = applied;
     sqlite3_stmt *s = sqlite__bind(c, r, range->reverse ? SQL_LAST_ENTRIES : SQL_FIRST_ENTRIES,
-                                   SQLITE_VALUES(VALUE(range->pid), VALUE(range->number)));
+                                   SQLITE_VALUES(VALUE(range->partition_id), VALUE(range->number)));
     if (s == NULL)
         return r->error;
     sqlite__bind_blob(s, 4, range->from);
@@ -59,14 +59,14 @@ static int reap_one(struct sqlite_connection *c, struct store_request *r, sqlite
                     size_t *bytes)
 {
     struct store_reap *reap = &r->u.reap;
-    uint64_t pid = (uint64_t)sqlite3_column_int64(collection, 0);
+    uint64_t partition_id = (uint64_t)sqlite3_column_int64(collection, 0);
     uint64_t number = (uint64_t)sqlite3_column_int64(collection, 1);
     uint64_t low = (uint64_t)sqlite3_column_int64(collection, 2);
     bool dropped = sqlite3_column_int(collection, 3) != 0;
     uint8_t key[ENTRY_SEQ_BYTES];
     int rc = 0;
     sqlite3_stmt *s =
-        sqlite__bind(c, r, SQL_GARBAGE_ENTRIES, SQLITE_VALUES(VALUE(pid), VALUE(number)));
+        sqlite__bind(c, r, SQL_GARBAGE_ENTRIES, SQLITE_VALUES(VALUE(partition_id), VALUE(number)));
     if (s == NULL)
         return r->error;
     if (bind_end(s, 4, dropped ? troupe_bytes(NULL, 0) : entry_seq_key(low, key)) != SQLITE_OK)
@@ -85,7 +85,7 @@ static int reap_one(struct sqlite_connection *c, struct store_request *r, sqlite
     if (rc != 0 || reap->more)
         return rc;
     return sqlite__run(c, r, dropped ? SQL_DELETE_COLLECTION : SQL_CLEAR_GARBAGE,
-                       SQLITE_VALUES(VALUE(pid), VALUE(number)), NULL);
+                       SQLITE_VALUES(VALUE(partition_id), VALUE(number)), NULL);
 }
 
 int sqlite__reap(struct sqlite_connection *c, struct store_request *r)
@@ -95,7 +95,8 @@ int sqlite__reap(struct sqlite_connection *c, struct store_request *r)
     int rc = sqlite__find_cluster(c, r);
     if (rc != 0)
         return rc;
-    uint64_t first = reap->for_purge ? reap->pid : 0, last = reap->for_purge ? first : UINT32_MAX;
+    uint64_t first = reap->for_purge ? reap->partition_id : 0,
+             last = reap->for_purge ? first : UINT32_MAX;
     sqlite3_stmt *s =
         sqlite__bind(c, r, SQL_GARBAGE_COLLECTIONS,
                      SQLITE_VALUES(VALUE(first), VALUE(last), VALUE(reap->for_purge)));

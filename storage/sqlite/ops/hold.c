@@ -15,7 +15,7 @@ int sqlite__hold(struct sqlite_connection *c, struct store_request *r)
     for (size_t i = 0; rc == 0 && i < h->partitions_n; i++) {
         const struct store_held *p = &h->partitions[i];
         rc = sqlite__run(c, r, SQL_CHANGE_HOLD,
-                         SQLITE_VALUES(VALUE(p->pid), VALUE(p->epoch), VALUE(h->name),
+                         SQLITE_VALUES(VALUE(p->partition_id), VALUE(p->epoch), VALUE(h->name),
                                        VALUE(begins), VALUE(ends)),
                          NULL);
         h->done[i] = sqlite3_changes(c->db) == 1;

@@ -66,16 +66,16 @@ int sqlite__index_built(struct sqlite_connection *c, struct store_request *r)
     size_t len = 0;
     if (sqlite__find_cluster(c, r) != 0 || read_pending(c, r, pending, &len) != 0 || len == 0)
         return r->error;
-    for (size_t i = 0; i < built->pids_n && built->pids[i] / 8 < len; i++) {
-        store_pid pid = built->pids[i];
+    for (size_t i = 0; i < built->partition_ids_n && built->partition_ids[i] / 8 < len; i++) {
+        store_partition_id partition_id = built->partition_ids[i];
         bool owned;
         if (sqlite__run(c, r, SQL_FENCE,
-                        SQLITE_VALUES(VALUE(pid), VALUE(built->name), VALUE(built->generation),
-                                      VALUE(built->epochs[i])),
+                        SQLITE_VALUES(VALUE(partition_id), VALUE(built->name),
+                                      VALUE(built->generation), VALUE(built->epochs[i])),
                         &owned) != 0)
             return r->error;
         if (owned)
-            pending[pid / 8] &= (uint8_t) ~(1U << pid % 8);
+            pending[partition_id / 8] &= (uint8_t) ~(1U << partition_id % 8);
     }
     bool ends = memcmp(pending, none, len) == 0;
     int rc =
@@ -124,8 +124,9 @@ static int scan_rows(struct sqlite_connection *c, struct store_request *r, sqlit
     if (s == NULL)
         return r->error;
     while (sqlite3_step(s) == SQLITE_ROW) {
-        if (!store__add_scanned(r, (store_pid)sqlite3_column_int(s, 0), sqlite__column_bytes(s, 1),
-                                sqlite3_column_int(s, 2) != 0, examined_n))
+        if (!store__add_scanned(r, (store_partition_id)sqlite3_column_int(s, 0),
+                                sqlite__column_bytes(s, 1), sqlite3_column_int(s, 2) != 0,
+                                examined_n))
             break;
     }
     return sqlite3_reset(s) == SQLITE_OK ? r->error : sqlite__fail(c, r);
@@ -144,10 +145,10 @@ int sqlite__index_scan(struct sqlite_connection *c, struct store_request *r)
                          SQLITE_VALUES(VALUE(scan->number), VALUE(key), VALUE(after)));
         return scan_rows(c, r, s, &examined_n);
     }
-    for (size_t i = 0; rc == 0 && !scan->more && i < scan->pids_n; i++) {
-        sqlite3_stmt *s =
-            sqlite__bind(c, r, SQL_SCAN_KIND,
-                         SQLITE_VALUES(VALUE(scan->pids[i]), VALUE(scan->kind), VALUE(after)));
+    for (size_t i = 0; rc == 0 && !scan->more && i < scan->partition_ids_n; i++) {
+        sqlite3_stmt *s = sqlite__bind(
+            c, r, SQL_SCAN_KIND,
+            SQLITE_VALUES(VALUE(scan->partition_ids[i]), VALUE(scan->kind), VALUE(after)));
         rc = scan_rows(c, r, s, &examined_n);
         after = troupe_bytes_of("");
     }

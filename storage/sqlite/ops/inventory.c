@@ -22,11 +22,12 @@ enum {
 };
 
 /* The row at which the statement stands. False: out of memory. */
-static bool read_row(struct arena *a, sqlite3_stmt *s, store_pid pid, struct store_listed *out)
+static bool read_row(struct arena *a, sqlite3_stmt *s, store_partition_id partition_id,
+                     struct store_listed *out)
 {
     uint64_t now_ms = sqlite__now_ms(), at_ms = (uint64_t)sqlite3_column_int64(s, AT_SAVED_AT);
     *out = (struct store_listed){
-        .key = {.pid = pid,
+        .key = {.partition_id = partition_id,
                 .kind = arena_copy(a, sqlite__column_bytes(s, AT_KIND)),
                 .id = arena_copy(a, sqlite__column_bytes(s, AT_ID))},
         .epoch = (uint64_t)sqlite3_column_int64(s, AT_EPOCH),
@@ -59,12 +60,12 @@ static bool is_full(const struct listing *g)
 
 /* The rows of one partition, until it, or this request, is at its end. */
 static int list_partition(struct sqlite_connection *c, struct store_request *r, struct listing *g,
-                          sqlite3_stmt *s, store_pid pid)
+                          sqlite3_stmt *s, store_partition_id partition_id)
 {
     int step;
     while ((step = sqlite3_step(s)) == SQLITE_ROW) {
         struct store_listed row;
-        if (!read_row(g->arena, s, pid, &row))
+        if (!read_row(g->arena, s, partition_id, &row))
             return store__fail_memory(r);
         row.deleted = sqlite3_column_int(s, AT_DELETED) != 0;
         if (store__is_listed(g->list, &row))
@@ -87,17 +88,18 @@ static int list_all(struct sqlite_connection *c, struct store_request *r, sqlite
     const struct store_key after = list->after;
     struct troupe_bytes empty = troupe_bytes_of("");
     int rc = 0;
-    for (store_pid pid = after.pid; rc == 0 && !list->more && pid < c->partitions; pid++) {
-        bool behind = pid == after.pid && after.kind.len > 0;
-        sqlite3_bind_int64(s, 2, pid);
+    for (store_partition_id partition_id = after.partition_id;
+         rc == 0 && !list->more && partition_id < c->partitions; partition_id++) {
+        bool behind = partition_id == after.partition_id && after.kind.len > 0;
+        sqlite3_bind_int64(s, 2, partition_id);
         sqlite__bind_text(s, 3, behind ? after.kind : list->kind.len > 0 ? list->kind : empty);
         sqlite__bind_text(s, 4, behind ? after.id : empty);
-        rc = list_partition(c, r, &g, s, pid);
+        rc = list_partition(c, r, &g, s, partition_id);
         sqlite3_reset(s);
-        bool late = pid % PARTITIONS_PER_LOOK == 0 && uv_hrtime() >= g.end_ns;
-        if (late && !list->more && pid + 1 < c->partitions) {
+        bool late = partition_id % PARTITIONS_PER_LOOK == 0 && uv_hrtime() >= g.end_ns;
+        if (late && !list->more && partition_id + 1 < c->partitions) {
             list->more = true;
-            list->next = (struct store_key){.pid = pid + 1};
+            list->next = (struct store_key){.partition_id = partition_id + 1};
         }
     }
     return rc;
@@ -130,7 +132,7 @@ static int check_fence(struct sqlite_connection *c, struct store_request *r)
     struct store_purge *purge = &r->u.purge;
     bool open;
     int rc = sqlite__run(c, r, SQL_FENCE,
-                         SQLITE_VALUES(VALUE(purge->key.pid), VALUE(purge->name),
+                         SQLITE_VALUES(VALUE(purge->key.partition_id), VALUE(purge->name),
                                        VALUE(purge->generation), VALUE(purge->epoch)),
                          &open);
     purge->fenced = !open;
@@ -144,7 +146,7 @@ static int purge_row(struct sqlite_connection *c, struct store_request *r)
     if (s == NULL)
         return r->error;
     purge->found = sqlite3_step(s) == SQLITE_ROW;
-    bool fits = !purge->found || read_row(r->arena, s, purge->key.pid, &purge->was);
+    bool fits = !purge->found || read_row(r->arena, s, purge->key.partition_id, &purge->was);
     purge->deleted = purge->found && sqlite3_column_int(s, AT_DELETED) != 0;
     if (sqlite3_reset(s) != SQLITE_OK)
         return sqlite__fail(c, r);

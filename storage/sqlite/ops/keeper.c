@@ -131,8 +131,8 @@ static int move_all(struct moving *m)
         const struct store_row *row = &k->rows[i];
         bool owned = false, late = m->begun && uv_hrtime() >= until_ns;
         rc = sqlite__run(m->c, m->r, SQL_FENCE,
-                         SQLITE_VALUES(VALUE(row->key.pid), VALUE(k->name), VALUE(k->generation),
-                                       VALUE(row->epoch)),
+                         SQLITE_VALUES(VALUE(row->key.partition_id), VALUE(k->name),
+                                       VALUE(k->generation), VALUE(row->epoch)),
                          &owned);
         k->moves[i].end = owned ? STORE_KEEPER_CHANGED : STORE_KEEPER_FENCED;
         if (rc == 0 && owned)

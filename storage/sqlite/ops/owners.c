@@ -6,10 +6,11 @@
 #include "storage/request.h"
 #include "storage/sqlite/sqlite.h"
 
-int sqlite__fail_partition(struct sqlite_connection *c, struct store_request *r, store_pid pid)
+int sqlite__fail_partition(struct sqlite_connection *c, struct store_request *r,
+                           store_partition_id partition_id)
 {
     char key[16];
-    snprintf(key, sizeof key, "%u", pid);
+    snprintf(key, sizeof key, "%u", partition_id);
     return sqlite__fail_row(c, r, "partition", key);
 }
 
@@ -37,18 +38,19 @@ static int read_partitions(struct sqlite_connection *c, struct store_request *r,
     struct store_owners *map = &r->u.owners;
     int step;
     while ((step = sqlite3_step(s)) == SQLITE_ROW) {
-        uint64_t pid, epoch;
-        bool sane = sqlite__column_u63(s, 0, &pid) && sqlite__column_u63(s, 1, &epoch);
-        if (!sane || pid != map->owners_n || pid >= c->partitions)
-            return sqlite__fail_partition(c, r, (store_pid)map->owners_n);
+        uint64_t partition_id, epoch;
+        bool sane = sqlite__column_u63(s, 0, &partition_id) && sqlite__column_u63(s, 1, &epoch);
+        if (!sane || partition_id != map->owners_n || partition_id >= c->partitions)
+            return sqlite__fail_partition(c, r, (store_partition_id)map->owners_n);
         struct store_owner *owner = &map->owners[map->owners_n++];
         *owner = (struct store_owner){.epoch = epoch};
         owner->node = read_owner(map, s, &owner->generation);
     }
     if (step != SQLITE_DONE)
         return sqlite__fail(c, r);
-    return map->owners_n == c->partitions ? 0
-                                          : sqlite__fail_partition(c, r, (store_pid)map->owners_n);
+    return map->owners_n == c->partitions
+               ? 0
+               : sqlite__fail_partition(c, r, (store_partition_id)map->owners_n);
 }
 
 int sqlite__owners(struct sqlite_connection *c, struct store_request *r)
@@ -89,7 +91,7 @@ static int read_change(struct sqlite_connection *c, struct store_request *r, sql
                 cause >= STORE_CAUSE_FIRST && cause <= STORE_CAUSE_DRAIN &&
                 sqlite__column_u63(s, 4, &change->at_ms);
     if (!sane)
-        return sqlite__fail_partition(c, r, r->u.history.pid);
+        return sqlite__fail_partition(c, r, r->u.history.partition_id);
     change->cause = (enum store_cause)cause;
     change->owner = (const char *)arena_copy(r->arena, sqlite__column_bytes(s, 1)).data;
     change->previous = (const char *)arena_copy(r->arena, sqlite__column_bytes(s, 2)).data;
@@ -106,7 +108,7 @@ int sqlite__history(struct sqlite_connection *c, struct store_request *r)
     int rc = sqlite__find_cluster(c, r), step = SQLITE_DONE;
     if (rc != 0 || c->cluster == 0)
         return rc;
-    sqlite3_stmt *s = sqlite__bind(c, r, SQL_HISTORY, SQLITE_VALUES(VALUE(h->pid)));
+    sqlite3_stmt *s = sqlite__bind(c, r, SQL_HISTORY, SQLITE_VALUES(VALUE(h->partition_id)));
     if (s == NULL)
         return r->error;
     while (rc == 0 && h->changes_n < STORE_HISTORY_MAX && (step = sqlite3_step(s)) == SQLITE_ROW)

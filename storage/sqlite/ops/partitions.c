@@ -54,10 +54,11 @@ static bool is_owner(sqlite3_stmt *find, struct run run)
            (uint64_t)sqlite3_column_int64(find, 2) == run.generation;
 }
 
-static int read_partition(const struct change *x, store_pid pid, struct partition *p)
+static int read_partition(const struct change *x, store_partition_id partition_id,
+                          struct partition *p)
 {
     *p = (struct partition){0};
-    sqlite3_bind_int64(x->find, 2, pid);
+    sqlite3_bind_int64(x->find, 2, partition_id);
     int step = sqlite3_step(x->find);
     bool sane = true;
     if (step == SQLITE_ROW) {
@@ -72,18 +73,19 @@ static int read_partition(const struct change *x, store_pid pid, struct partitio
     }
     if (sqlite3_reset(x->find) != SQLITE_OK)
         return sqlite__fail(x->c, x->r);
-    return sane ? 0 : sqlite__fail_partition(x->c, x->r, pid);
+    return sane ? 0 : sqlite__fail_partition(x->c, x->r, partition_id);
 }
 
-static int give_partition(const struct change *x, store_pid pid, uint64_t epoch, int cause)
+static int give_partition(const struct change *x, store_partition_id partition_id, uint64_t epoch,
+                          int cause)
 {
-    sqlite3_bind_int64(x->note, 2, pid);
+    sqlite3_bind_int64(x->note, 2, partition_id);
     sqlite__bind_u64(x->note, 3, epoch);
     sqlite3_bind_int(x->note, 5, cause);
     sqlite3_step(x->note);
     if (sqlite3_reset(x->note) != SQLITE_OK)
         return sqlite__fail(x->c, x->r);
-    sqlite3_bind_int64(x->give, 2, pid);
+    sqlite3_bind_int64(x->give, 2, partition_id);
     sqlite__bind_u64(x->give, 3, epoch);
     sqlite3_step(x->give);
     return sqlite3_reset(x->give) == SQLITE_OK ? 0 : sqlite__fail(x->c, x->r);
@@ -91,35 +93,37 @@ static int give_partition(const struct change *x, store_pid pid, uint64_t epoch,
 
 /* ---- claim ---- */
 
-/* Claims by one look and two changes per pid, by key: 4,096 of them take some 30 ms, once in a
- * node's life. */
+/* Claims by one look and two changes per partition, by key: 4,096 of them take some 30 ms, once in
+ * a node's life. */
 static int claim_all(const struct change *x)
 {
     struct store_claim *claim = &x->r->u.claim;
-    for (size_t i = 0; i < claim->pids_n; i++) {
+    for (size_t i = 0; i < claim->partition_ids_n; i++) {
         struct partition p;
-        int rc = read_partition(x, claim->pids[i], &p);
+        int rc = read_partition(x, claim->partition_ids[i], &p);
         if (rc != 0)
             return rc;
         if (!p.there)
             continue;
         if (p.cause == 0 && !p.ours) {
-            if (!store__miss(x->r, claim->pids[i], p.epoch, troupe_bytes_of(p.owner)))
+            if (!store__miss(x->r, claim->partition_ids[i], p.epoch, troupe_bytes_of(p.owner)))
                 return store__fail_memory(x->r);
             continue;
         }
         if (!p.ours && p.hold > 0 && !claim->impatient) {
-            struct store_awaited awaited = {
-                .pid = claim->pids[i], .epoch = p.epoch, .hold = (uint64_t)p.hold};
+            struct store_awaited awaited = {.partition_id = claim->partition_ids[i],
+                                            .epoch = p.epoch,
+                                            .hold = (uint64_t)p.hold};
             if (!store__await(x->r, awaited, troupe_bytes_of(p.owner)))
                 return store__fail_memory(x->r);
             continue;
         }
         struct store_claimed *won = &claim->claimed[claim->claimed_n++];
-        *won = (struct store_claimed){
-            .pid = claim->pids[i], .epoch = p.epoch + !p.ours, .epoch_prev = p.epoch};
+        *won = (struct store_claimed){.partition_id = claim->partition_ids[i],
+                                      .epoch = p.epoch + !p.ours,
+                                      .epoch_prev = p.epoch};
         if (!p.ours)
-            rc = give_partition(x, won->pid, won->epoch, p.cause);
+            rc = give_partition(x, won->partition_id, won->epoch, p.cause);
         if (rc != 0)
             return rc;
     }
@@ -137,7 +141,7 @@ int sqlite__claim(struct sqlite_connection *c, struct store_request *r)
     if (rc != 0)
         return rc;
     claim->claimed_n = claim->awaited_n = claim->missed_n = 0;
-    claim->claimed = arena_alloc(r->arena, claim->pids_n * sizeof *claim->claimed);
+    claim->claimed = arena_alloc(r->arena, claim->partition_ids_n * sizeof *claim->claimed);
     if (claim->claimed == NULL)
         return store__fail_memory(r);
     rc = begin_change(&x, c, r, own, own);
@@ -153,16 +157,16 @@ static int transfer_all(const struct change *x, bool open)
     for (size_t i = 0; i < t->moves_n; i++) {
         const struct store_move *move = &t->moves[i];
         struct partition p;
-        int rc = read_partition(x, move->pid, &p);
+        int rc = read_partition(x, move->partition_id, &p);
         if (rc != 0)
             return rc;
         bool done = p.theirs && p.epoch > move->epoch;
         if (!done && !(open && p.ours && p.epoch == move->epoch))
             continue;
         struct store_move *moved = &t->moved[t->moved_n++];
-        *moved = (struct store_move){.pid = move->pid, .epoch = p.epoch + !done};
+        *moved = (struct store_move){.partition_id = move->partition_id, .epoch = p.epoch + !done};
         if (!done)
-            rc = give_partition(x, moved->pid, moved->epoch, (int)t->cause);
+            rc = give_partition(x, moved->partition_id, moved->epoch, (int)t->cause);
         if (rc != 0)
             return rc;
     }

@@ -15,16 +15,17 @@ struct reading {
     uint32_t rows_n;
 };
 
-static bool copy_key(const struct reading *g, sqlite3_stmt *s, store_pid pid, struct store_key *key)
+static bool copy_key(const struct reading *g, sqlite3_stmt *s, store_partition_id partition_id,
+                     struct store_key *key)
 {
-    *key = (struct store_key){.pid = pid,
+    *key = (struct store_key){.partition_id = partition_id,
                               .kind = arena_copy(g->arena, sqlite__column_bytes(s, 0)),
                               .id = arena_copy(g->arena, sqlite__column_bytes(s, 1))};
     return key->kind.data != NULL && key->id.data != NULL;
 }
 
 /* The row at which the statement stands. False: out of memory. */
-static bool take(struct reading *g, sqlite3_stmt *s, store_pid pid)
+static bool take(struct reading *g, sqlite3_stmt *s, store_partition_id partition_id)
 {
     struct store_recent *recent = g->recent;
     uint64_t at_ms = 0;
@@ -35,7 +36,7 @@ static bool take(struct reading *g, sqlite3_stmt *s, store_pid pid)
         return true;
     struct store_saved *saved = &recent->saved[recent->saved_n++];
     saved->age_ms = age_ms;
-    return copy_key(g, s, pid, &saved->key);
+    return copy_key(g, s, partition_id, &saved->key);
 }
 
 static bool is_full(const struct reading *g)
@@ -46,17 +47,17 @@ static bool is_full(const struct reading *g)
 
 /* The rows of one partition, until it, or this request, is at its end. */
 static int read_partition(struct sqlite_connection *c, struct store_request *r, struct reading *g,
-                          sqlite3_stmt *s, store_pid pid)
+                          sqlite3_stmt *s, store_partition_id partition_id)
 {
     int step;
     while ((step = sqlite3_step(s)) == SQLITE_ROW) {
         g->rows_n++;
-        if (!take(g, s, pid))
+        if (!take(g, s, partition_id))
             return store__fail_memory(r);
         if (!is_full(g))
             continue;
         g->recent->more = true;
-        return copy_key(g, s, pid, &g->recent->last) ? 0 : store__fail_memory(r);
+        return copy_key(g, s, partition_id, &g->recent->last) ? 0 : store__fail_memory(r);
     }
     return step == SQLITE_DONE ? 0 : sqlite__fail(c, r);
 }
@@ -69,12 +70,12 @@ static int read_all(struct sqlite_connection *c, struct store_request *r, sqlite
                         .now_ms = sqlite__now_ms(),
                         .end_ns = uv_hrtime() + READ_MS * UINT64_C(1000000)};
     int rc = 0;
-    for (size_t i = 0; rc == 0 && !recent->more && i < recent->pids_n; i++) {
+    for (size_t i = 0; rc == 0 && !recent->more && i < recent->partition_ids_n; i++) {
         bool behind = i == 0 && recent->after.kind.len > 0;
-        sqlite3_bind_int64(s, 2, recent->pids[i]);
+        sqlite3_bind_int64(s, 2, recent->partition_ids[i]);
         sqlite__bind_text(s, 3, behind ? recent->after.kind : troupe_bytes_of(""));
         sqlite__bind_text(s, 4, behind ? recent->after.id : troupe_bytes_of(""));
-        rc = read_partition(c, r, &g, s, recent->pids[i]);
+        rc = read_partition(c, r, &g, s, recent->partition_ids[i]);
         sqlite3_reset(s);
     }
     return rc;

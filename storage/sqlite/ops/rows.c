@@ -41,7 +41,7 @@ static int load_all(struct sqlite_connection *c, struct store_request *r, sqlite
     for (size_t i = 0; i < load->keys_n; i++) {
         const struct store_key *key = &load->keys[i];
         int rc = 0;
-        sqlite3_bind_int64(s, 2, key->pid);
+        sqlite3_bind_int64(s, 2, key->partition_id);
         sqlite__bind_text(s, 3, key->kind);
         sqlite__bind_text(s, 4, key->id);
         int step = sqlite3_step(s);
@@ -100,7 +100,7 @@ int sqlite__find_version(struct sqlite_connection *c, struct store_request *r,
 static int check_fence(struct sqlite_connection *c, struct store_request *r, sqlite3_stmt *fence,
                        const struct store_row *row, bool *open)
 {
-    sqlite3_bind_int64(fence, 2, row->key.pid);
+    sqlite3_bind_int64(fence, 2, row->key.partition_id);
     sqlite__bind_u64(fence, 5, row->epoch);
     *open = sqlite3_step(fence) == SQLITE_ROW;
     return sqlite3_reset(fence) == SQLITE_OK ? 0 : sqlite__fail(c, r);
@@ -126,7 +126,7 @@ static sqlite3_stmt *begin_saving(struct sqlite_connection *c, enum sqlite_state
 static int save_row(struct sqlite_connection *c, struct store_request *r, sqlite3_stmt *save,
                     const struct store_row *row, size_t *applied)
 {
-    sqlite3_bind_int64(save, 2, row->key.pid);
+    sqlite3_bind_int64(save, 2, row->key.partition_id);
     sqlite__bind_text(save, 3, row->key.kind);
     sqlite__bind_text(save, 4, row->key.id);
     sqlite__bind_u64(save, 5, row->epoch);
@@ -216,8 +216,8 @@ static int rescue_row(struct sqlite_connection *c, struct store_request *r, cons
                        NULL);
 }
 
-/* The rows are sorted by pid, so each partition's fence is looked at once. The write lock keeps
- * claims out until the commit. */
+/* The rows are sorted by partition, so each partition's fence is looked at once. The write lock
+ * keeps claims out until the commit. */
 static int save_all(struct sqlite_connection *c, struct store_request *r, const struct saving *s)
 {
     struct store_save *save = &r->u.save;
@@ -227,10 +227,10 @@ static int save_all(struct sqlite_connection *c, struct store_request *r, const 
         struct store_row *row = &save->rows[i];
         int rc = 0;
         row->gap = false; /* the transaction may be a repeat */
-        if (i == 0 || row->key.pid != save->rows[i - 1].key.pid) {
+        if (i == 0 || row->key.partition_id != save->rows[i - 1].key.partition_id) {
             rc = check_fence(c, r, s->fence, row, &open);
             if (rc == 0 && !open)
-                save->fenced[save->fenced_n++] = row->key.pid;
+                save->fenced[save->fenced_n++] = row->key.partition_id;
         }
         if (rc == 0 && open && (row->tables != STORE_TABLES_NOTHING || save->rescue))
             rc = sqlite__copy_migrated(c, r, &row->key);

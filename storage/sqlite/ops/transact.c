@@ -12,8 +12,8 @@ static int check_fence(struct sqlite_connection *c, struct store_request *r,
 {
     const struct store_run *run = &r->u.transact.runs[row->run];
     return sqlite__run(c, r, SQL_FENCE,
-                       SQLITE_VALUES(VALUE(row->key.pid), VALUE(run->name), VALUE(run->generation),
-                                     VALUE(row->epoch)),
+                       SQLITE_VALUES(VALUE(row->key.partition_id), VALUE(run->name),
+                                     VALUE(run->generation), VALUE(row->epoch)),
                        open);
 }
 

@@ -24,7 +24,7 @@ int sqlite__save_wake(struct sqlite_connection *c, struct store_request *r,
 static bool read_wake(struct arena *a, sqlite3_stmt *s, struct store_wake_row *out)
 {
     *out = (struct store_wake_row){
-        .key = {.pid = (store_pid)sqlite3_column_int64(s, 6),
+        .key = {.partition_id = (store_partition_id)sqlite3_column_int64(s, 6),
                 .kind = arena_copy(a, sqlite__column_bytes(s, 0)),
                 .id = arena_copy(a, sqlite__column_bytes(s, 1))},
         .wake = {.due_ms = (uint64_t)sqlite3_column_int64(s, 2),
@@ -67,9 +67,9 @@ int sqlite__wakes(struct sqlite_connection *c, struct store_request *r)
     if (s == NULL)
         return r->error;
     sqlite__bind_u64(s, 3, wakes->until_ms);
-    for (size_t i = 0; rc == 0 && !wakes->more && i < wakes->pids_n; i++) {
+    for (size_t i = 0; rc == 0 && !wakes->more && i < wakes->partition_ids_n; i++) {
         bool behind = i == 0 && after->key.kind.len > 0;
-        sqlite3_bind_int64(s, 2, wakes->pids[i]);
+        sqlite3_bind_int64(s, 2, wakes->partition_ids[i]);
         sqlite__bind_u64(s, 4, behind ? after->wake.due_ms : 0);
         sqlite__bind_text(s, 5, behind ? after->key.kind : troupe_bytes_of(""));
         sqlite__bind_text(s, 6, behind ? after->key.id : troupe_bytes_of(""));

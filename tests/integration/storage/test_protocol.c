@@ -156,7 +156,7 @@ static void recover(struct contract_store *s, const char *id, bool torn)
     assert_int_equal(trail_init(&trail, memory, TRAIL_BYTES), 0);
     assert_true(trail_begin(&trail, UID, GENERATION));
     assert_true(trail_put(&trail, &slot,
-                          &(struct record){.pid = PID,
+                          &(struct record){.partition_id = PID,
                                            .epoch = EPOCH,
                                            .version = 1,
                                            .kind = troupe_bytes_of("k"),
@@ -182,7 +182,7 @@ static void recover(struct contract_store *s, const char *id, bool torn)
 
 static void a_silent_run_is_fenced_and_its_trail_is_recovered(void **state)
 {
-    static const store_pid other = PID + 1;
+    static const store_partition_id other = PID + 1;
     struct contract_store s;
     struct contract_request q;
     (void)state;

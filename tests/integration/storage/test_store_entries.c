@@ -215,8 +215,8 @@ static void plans_of_small_tables_read_by_key(void **state)
         assert_int_equal(contract_must_save(&w.a, "a", 1, append("7", seq + 1, seq)), 1);
         assert_false(reap().more);
         struct store_range ranges[] = {
-            {.pid = 5, .number = 7, .limit = 2, .bytes_max = 999},
-            {.pid = 5, .number = 7, .limit = 2, .bytes_max = 999, .reverse = true}};
+            {.partition_id = 5, .number = 7, .limit = 2, .bytes_max = 999},
+            {.partition_id = 5, .number = 7, .limit = 2, .bytes_max = 999, .reverse = true}};
         request(STORE_ENTRIES)->u.entries = (struct store_entries){ranges, 2};
         assert_int_equal(contract_do(&w.a, &w.q), 0);
         assert_int_equal(ranges[0].entries_n + ranges[1].entries_n, 4);
@@ -335,7 +335,8 @@ static void roles_get_the_privileges_that_they_have_on_states(void **state)
 /* Reads entries as if the request had already waited for PG_UNREACHABLE_MS. */
 static int read_after_waiting(void)
 {
-    static struct store_range range = {.pid = 5, .number = 7, .limit = 1, .bytes_max = 999};
+    static struct store_range range = {
+        .partition_id = 5, .number = 7, .limit = 1, .bytes_max = 999};
     request(STORE_ENTRIES)->u.entries = (struct store_entries){&range, 1};
     contract_submit(&w.a, &w.q);
     struct pg_task *t = w.q.r.impl;

@@ -239,12 +239,13 @@ static void move_cluster(const char *from, const char *to)
     index_rig_request(&rig, STORE_INDEX_STATES);
     index_rig_run(&rig);
     const struct store_index_state *s = rig.q.r.u.index_states.all;
-    assert_true(s->build == 7 && s->missing_n == 1 && s->pending[RIG_PID] == RIG_PID + 1);
+    assert_true(s->build == 7 && s->missing_n == 1 &&
+                s->pending[RIG_PARTITION_ID] == RIG_PARTITION_ID + 1);
 }
 
 static void a_build_survives_a_copy_to_sqlite_and_back(void **state)
 {
-    static const store_pid pid = RIG_PID;
+    static const store_partition_id pid = RIG_PARTITION_ID;
     char file[CONTRACT_URL_BYTES], value[16];
     (void)state;
     begin("copied", url);

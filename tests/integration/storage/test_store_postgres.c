@@ -131,7 +131,7 @@ static void make_first_version(const char *database)
         " FROM troupe.partition WHERE pid = 5");
 }
 
-static void assert_recent(struct contract_store *s, store_pid pid, size_t n)
+static void assert_recent(struct contract_store *s, store_partition_id pid, size_t n)
 {
     struct contract_request q;
     assert_int_equal(contract_recent(s, &q, &pid), 0);
@@ -166,7 +166,7 @@ static void a_database_of_the_first_version_is_brought_up_to_date(void **state)
 /* A wrapper sets the hold and ends the owner's lease after the statement has its snapshot. */
 static void a_stalled_claim_does_not_pass_a_new_hold(void **state)
 {
-    static const store_pid five = 5;
+    static const store_partition_id five = 5;
     struct contract_store s;
     struct contract_request q;
     char url[CONTRACT_URL_BYTES], database[32];
@@ -338,7 +338,7 @@ static void a_transfer_waits_for_saves_and_evictions_for_it(void **state)
     contract_must_register(&s, "a", 1);
     contract_must_register(&s, "b", 2);
     contract_must_register(&t, "c", 3);
-    struct store_move move = {.pid = 5, .epoch = contract_must_claim(&s, "a", 1, 5)};
+    struct store_move move = {.partition_id = 5, .epoch = contract_must_claim(&s, "a", 1, 5)};
     contract_must_renew(&s, "b", 1, 2);
     struct store_node b = contract_wait_expired(&t, "b");
 
@@ -394,7 +394,7 @@ static void defaults_of_the_database_change_nothing(void **state)
     contract_open(&s, &FIXTURE, url, "c", CONTRACT_PARTITIONS);
     contract_must_register(&s, "a", 1);
     contract_must_register(&s, "b", 2);
-    struct store_move move = {.pid = 5, .epoch = contract_must_claim(&s, "a", 1, 5)};
+    struct store_move move = {.partition_id = 5, .epoch = contract_must_claim(&s, "a", 1, 5)};
     for (int i = 0; i < 4; i++) {
         PGconn *other = hold(url, changes[i / 2]);
         ((struct pg_store *)(void *)s.store)->prepare = i % 2 == 0;
@@ -464,7 +464,7 @@ static void assert_goes_around(struct contract_store *s, const char *url, const 
 /* Be it the entity's own, its partition's, or that of its wake. */
 static void saves_go_around_locked_rows(void **state)
 {
-    static const store_pid pids[] = {5, 6, 7};
+    static const store_partition_id pids[] = {5, 6, 7};
     struct contract_store s;
     struct contract_request q;
     char url[CONTRACT_URL_BYTES];

@@ -60,10 +60,12 @@ static PGconn *hold(const char *url, const char *sql)
 
 static void assert_saves(struct contract_store *s, struct store_row row);
 
-static void begin_claim(struct contract_store *s, struct contract_request *q, const store_pid *pid)
+static void begin_claim(struct contract_store *s, struct contract_request *q,
+                        const store_partition_id *pid)
 {
     contract_init(q, STORE_CLAIM);
-    q->r.u.claim = (struct store_claim){.name = "a", .generation = 1, .pids = pid, .pids_n = 1};
+    q->r.u.claim = (struct store_claim){
+        .name = "a", .generation = 1, .partition_ids = pid, .partition_ids_n = 1};
     contract_submit(s, q);
 }
 
@@ -73,7 +75,7 @@ static void begin_claim(struct contract_store *s, struct contract_request *q, co
  * it; "canceling statement due to lock timeout" comes before. */
 static void an_ended_session_leaves_doubt_and_a_lock_timeout_none(void **state)
 {
-    static const store_pid PID = 5;
+    static const store_partition_id PID = 5;
     struct contract_store s;
     struct contract_request q;
     char url[CONTRACT_URL_BYTES];
@@ -138,7 +140,7 @@ static void a_commit_without_standbys_is_in_doubt_in_any_language(void **state)
 /* The role's own limits and habits are not ours: what is acknowledged is on disk. */
 static void every_transaction_sets_what_it_relies_on(void **state)
 {
-    static const store_pid PID = 5;
+    static const store_partition_id PID = 5;
     struct contract_store s;
     struct contract_request q;
     struct pooler_fixture pooler;

@@ -48,7 +48,7 @@ static struct pg_store *pg_of(const struct contract_store *s)
     return (struct pg_store *)(void *)s->store;
 }
 
-static struct store_row stored(store_pid pid, const char *id, uint64_t version)
+static struct store_row stored(store_partition_id pid, const char *id, uint64_t version)
 {
     struct store_row row = contract_row(pid, id, w.epoch, version, "state");
     row.stored = true;
@@ -158,10 +158,11 @@ static bool waits_for_save(struct contract_request *takeover)
     return waited && contract_must_save(&w.a, "a", 1, stored(5, "x", 3)) == -1;
 }
 
-static void init_claim(struct contract_request *q, const store_pid *pid)
+static void init_claim(struct contract_request *q, const store_partition_id *pid)
 {
     contract_init(q, STORE_CLAIM);
-    q->r.u.claim = (struct store_claim){.name = "b", .generation = 1, .pids = pid, .pids_n = 1};
+    q->r.u.claim = (struct store_claim){
+        .name = "b", .generation = 1, .partition_ids = pid, .partition_ids_n = 1};
 }
 
 static void init_transfer(struct contract_request *q, const struct store_move *move)
@@ -178,7 +179,7 @@ static void init_transfer(struct contract_request *q, const struct store_move *m
 
 static bool claim_waits_for_save(void)
 {
-    static const store_pid five = 5;
+    static const store_partition_id five = 5;
     struct contract_request q;
     init_claim(&q, &five);
     return waits_for_save(&q);
@@ -373,7 +374,7 @@ static void wait_without_leases(struct contract_request *q, const char *meanwhil
 
 static void no_renewal_waits_behind_a_takeover(void **state)
 {
-    static const store_pid five = 5;
+    static const store_partition_id five = 5;
     static const char EVICT_B[] =
         "UPDATE troupe.node_lease SET state = 2 WHERE name = 'b' AND cluster_id = t.id()";
     static const struct {
@@ -830,7 +831,7 @@ static void keep_saving(bool first)
         version++;
         for (size_t i = 0; i < LANE_ROWS; i++) {
             snprintf(lane->ids[i], sizeof lane->ids[i], "%zu-%zu", l, i);
-            lane->rows[i] = stored((store_pid)(i % PIDS), lane->ids[i], version);
+            lane->rows[i] = stored((store_partition_id)(i % PIDS), lane->ids[i], version);
         }
         begin_save(&lane->q, lane->rows, LANE_ROWS);
     }
@@ -844,10 +845,10 @@ static void takeovers_pass_saves_at_full_speed(void **state)
     begin(CONTRACT_DEADLINE_MS);
     struct pg_store *b = pg_of(&w.b);
     pg_settings(b, 1000, b->settings); /* only the lease has prepared its settings yet */
-    for (store_pid pid = 0; pid < PIDS; pid++)
+    for (store_partition_id pid = 0; pid < PIDS; pid++)
         contract_must_claim(&w.a, "a", 1, pid);
     keep_saving(true);
-    for (store_pid pid = 0; pid < PIDS; pid++) {
+    for (store_partition_id pid = 0; pid < PIDS; pid++) {
         struct contract_request q;
         struct store_move move = {pid, w.epoch};
         if (pid == PIDS / 2)

@@ -93,7 +93,7 @@ static void timelines_may_begin_anew(void **state)
         const char *name = (const char *const[]){"a", "b", "c"}[i];
         contract_open(&s, &ASKS, url, "upgraded", CONTRACT_PARTITIONS);
         uint64_t generation = contract_must_register(&s, name, 1);
-        uint64_t epoch = contract_must_claim(&s, name, generation, (store_pid)i);
+        uint64_t epoch = contract_must_claim(&s, name, generation, (store_partition_id)i);
         assert_int_equal(contract_renew(&s, &q, name, generation), 0);
         assert_true(epoch > (UINT64_C(4) << 40) && epoch >> 40 == q.r.timeline);
         assert_true(timeline == 0 || q.r.timeline == timeline);

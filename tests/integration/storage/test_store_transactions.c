@@ -58,14 +58,15 @@ static void wait_for_locks(struct contract_store *s, uint32_t lock_ms)
     pg_settings(pg, lock_ms, pg->settings_save);
 }
 
-static struct store_row row(store_pid pid, const char *id, uint64_t version, const char *state)
+static struct store_row row(store_partition_id pid, const char *id, uint64_t version,
+                            const char *state)
 {
     struct store_row made = contract_row(pid, id, w.epoch, version, state);
     made.stored = true;
     return made;
 }
 
-static uint64_t version_of(store_pid pid, const char *id)
+static uint64_t version_of(store_partition_id pid, const char *id)
 {
     return commit_stored_version(&w.c, row(pid, id, 0, "").key);
 }
@@ -135,17 +136,19 @@ static void finish(struct contract_store *s, struct commit *c, enum store_group_
 }
 
 /* Submits a request that takes a partition from its owner: a claim by "c", or a transfer to it. */
-static void submit_takeover(struct contract_request *q, bool claims, store_pid pid)
+static void submit_takeover(struct contract_request *q, bool claims, store_partition_id pid)
 {
     static struct store_move move;
     const char *owner = pid == OURS ? "a" : "b";
-    move = (struct store_move){.pid = pid, .epoch = w.epoch};
+    move = (struct store_move){.partition_id = pid, .epoch = w.epoch};
     if (claims) {
         assert_int_equal(contract_leave(&w.c, q, owner, 1), 0);
         contract_free(q);
         contract_init(q, STORE_CLAIM);
-        q->r.u.claim =
-            (struct store_claim){.name = "c", .generation = 1, .pids = &move.pid, .pids_n = 1};
+        q->r.u.claim = (struct store_claim){.name = "c",
+                                            .generation = 1,
+                                            .partition_ids = &move.partition_id,
+                                            .partition_ids_n = 1};
     } else {
         contract_init(q, STORE_TRANSFER);
         q->r.u.transfer = (struct store_transfer){.name = owner,
@@ -175,7 +178,7 @@ static void a_takeover_waits_for_a_commit_and_is_not_passed(void **state)
     (void)state;
     for (int round = 0; round < 6; round++) {
         struct contract_request q;
-        store_pid pid = round < 2 ? OURS : THEIRS;
+        store_partition_id pid = round < 2 ? OURS : THEIRS;
         uint16_t run = pid == OURS ? RUN_A : RUN_B;
         const char *id = pid == OURS ? "z" : "y";
         begin(CONTRACT_DEADLINE_MS);
@@ -206,7 +209,7 @@ static void a_known_partition_is_fenced_after_a_takeover(void **state)
     (void)state;
     for (int round = 0; round < 4; round++) {
         struct contract_request q;
-        store_pid pid = round < 2 ? OURS : THEIRS;
+        store_partition_id pid = round < 2 ? OURS : THEIRS;
         begin(CONTRACT_DEADLINE_MS);
         learn_partitions();
         submit_takeover(&q, round % 2 == 0, pid);
@@ -248,7 +251,7 @@ static void a_resolve_and_a_late_commit_agree(void **state)
     for (int round = 0; round < 8; round++) {
         bool commits = round % 2 == 0;
         const char *id = ids[round / 2];
-        store_pid pid = round / 2 == 2 ? OURS : THEIRS;
+        store_partition_id pid = round / 2 == 2 ? OURS : THEIRS;
         uint16_t run = pid == OURS ? RUN_A : RUN_B;
         begin(CONTRACT_DEADLINE_MS);
         if (round >= 6)
@@ -496,7 +499,8 @@ static void concurrent_requests_do_not_deadlock(void **state)
     for (uint64_t version = 2; version < 100; version += 2) {
         struct contract_request save, transfer;
         struct store_row rows[] = {row(OURS, "x", 1, ""), row(OURS, "z", 1, "")};
-        struct store_move move = {.pid = OURS + (store_pid)(version / 2 % 2), .epoch = 0};
+        struct store_move move = {.partition_id = OURS + (store_partition_id)(version / 2 % 2),
+                                  .epoch = 0};
         struct commit *both[] = {&w.first, &w.second};
         for (uint16_t i = 0; i < 2; i++) {
             commit_reset(both[i]);
@@ -514,13 +518,14 @@ static void concurrent_requests_do_not_deadlock(void **state)
         contract_submit(&w.b, &w.second.q);
         contract_submit(&w.a, &save);
         contract_init(&transfer, STORE_TRANSFER); /* takes all its locks, and moves nothing */
-        transfer.r.u.transfer = (struct store_transfer){.name = move.pid == OURS ? "a" : "b",
-                                                        .generation = 1,
-                                                        .to = "c",
-                                                        .to_generation = 1,
-                                                        .cause = STORE_CAUSE_JOIN,
-                                                        .moves = &move,
-                                                        .moves_n = 1};
+        transfer.r.u.transfer =
+            (struct store_transfer){.name = move.partition_id == OURS ? "a" : "b",
+                                    .generation = 1,
+                                    .to = "c",
+                                    .to_generation = 1,
+                                    .cause = STORE_CAUSE_JOIN,
+                                    .moves = &move,
+                                    .moves_n = 1};
         contract_submit(&w.c, &transfer);
         assert_int_equal(contract_wait(&w.c, &transfer), 0);
         assert_int_equal(contract_wait(&w.a, &w.first.q), 0);

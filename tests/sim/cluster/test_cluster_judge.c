@@ -49,7 +49,8 @@ static void perform(struct run *run, struct store_request r)
 
 static void hand_over(const struct key *key, struct run *from, struct run *to)
 {
-    struct store_move move = {.pid = key->pid, .epoch = w.owners[key->pid].epoch};
+    struct store_move move = {.partition_id = key->partition_id,
+                              .epoch = w.owners[key->partition_id].epoch};
     perform(from, (struct store_request){.op = STORE_TRANSFER,
                                          .u.transfer = {.name = from->node->name,
                                                         .generation = from->generation,
@@ -58,15 +59,16 @@ static void hand_over(const struct key *key, struct run *from, struct run *to)
                                                         .cause = STORE_CAUSE_JOIN,
                                                         .moves = &move,
                                                         .moves_n = 1}});
-    assert_true(w.owners[key->pid].run_number == to->number);
+    assert_true(w.owners[key->partition_id].run_number == to->number);
 }
 
 static struct store_row row_of(const struct key *key)
 {
-    return (struct store_row){
-        .key = {.pid = key->pid, .kind = troupe_bytes_of("ledger"), .id = troupe_bytes_of(key->id)},
-        .epoch = w.owners[key->pid].epoch,
-        .version = 1};
+    return (struct store_row){.key = {.partition_id = key->partition_id,
+                                      .kind = troupe_bytes_of("ledger"),
+                                      .id = troupe_bytes_of(key->id)},
+                              .epoch = w.owners[key->partition_id].epoch,
+                              .version = 1};
 }
 
 static struct store_request save_of(const struct run *run, struct store_row *row)
@@ -99,8 +101,8 @@ static void lose_lease_and_claim(const struct key *key, struct run *run)
     perform(run, (struct store_request){.op = STORE_CLAIM,
                                         .u.claim = {.name = name,
                                                     .generation = run->generation,
-                                                    .pids = &key->pid,
-                                                    .pids_n = 1}});
+                                                    .partition_ids = &key->partition_id,
+                                                    .partition_ids_n = 1}});
 }
 
 /* Whether what was acknowledged from memory at `written_ns` may be gone by now. */
@@ -130,7 +132,7 @@ static void what_was_on_its_way_may_be_lost(void **state)
 {
     (void)state;
     struct key *key = w.keys[0];
-    struct run *to = w.nodes[w.owners[key->pid].node == 0].run;
+    struct run *to = w.nodes[w.owners[key->partition_id].node == 0].run;
     uint64_t written_ns = w.now_ns;
     w.network_bad_ns = w.now_ns;
     hand_over(key, w.nodes[to->node->index == 0].run, to);
@@ -142,7 +144,7 @@ static void what_has_come_may_not(void **state)
 {
     (void)state;
     struct key *key = w.keys[0];
-    struct run *to = w.nodes[w.owners[key->pid].node == 0].run;
+    struct run *to = w.nodes[w.owners[key->partition_id].node == 0].run;
     w.network_bad_ns = w.now_ns;
     hand_over(key, w.nodes[to->node->index == 0].run, to);
     save(key, to);
@@ -155,7 +157,7 @@ static void nor_what_nothing_kept_from_coming(void **state)
 {
     (void)state;
     struct key *key = w.keys[0];
-    struct run *to = w.nodes[w.owners[key->pid].node == 0].run;
+    struct run *to = w.nodes[w.owners[key->partition_id].node == 0].run;
     uint64_t written_ns = w.now_ns;
     hand_over(key, w.nodes[to->node->index == 0].run, to);
     lose_lease_and_claim(key, to);
@@ -207,7 +209,7 @@ static void a_late_copy_of_a_commit_is_not_lost(void **state)
 {
     (void)state;
     struct key *key = w.keys[0];
-    struct run *run = w.nodes[w.owners[key->pid].node].run;
+    struct run *run = w.nodes[w.owners[key->partition_id].node].run;
     save(key, run);
     fail_over();
     struct store_row row = row_of(key);
@@ -223,19 +225,19 @@ static void a_late_copy_of_a_commit_is_not_lost(void **state)
 static void a_lease_of_a_deposed_server_ends_in_time(void **state)
 {
     (void)state;
-    uint32_t pid = w.keys[0]->pid;
-    struct run *run = w.nodes[w.owners[pid].node].run;
+    uint32_t partition_id = w.keys[0]->partition_id;
+    struct run *run = w.nodes[w.owners[partition_id].node].run;
     fail_over();
     run->all_misled = true;
-    w.owners[pid].stray = run->number;
+    w.owners[partition_id].stray = run->number;
     const struct store_request renewal = {.op = STORE_RENEW};
     assert_true(deposed_gets(run, &renewal));
     w.now_ns = w.strays_until_ns - WORLD_S;
     assert_false(deposed_gets(run, &renewal));
     w.now_ns += 4 * WORLD_S;
-    assert_true(failover_admits(&w, run, pid, 1));
+    assert_true(failover_admits(&w, run, partition_id, 1));
     w.now_ns += 2 * WORLD_S;
-    assert_false(failover_admits(&w, run, pid, 1));
+    assert_false(failover_admits(&w, run, partition_id, 1));
 }
 
 /* A node gets a partition from a deposed server, and gives it away there. The answers of a batch
@@ -244,10 +246,11 @@ static void a_batch_outlasts_a_move_on_a_deposed_server(void **state)
 {
     (void)state;
     const struct key *key = w.keys[0];
-    struct run *to = w.nodes[w.owners[key->pid].node].run, *from = w.nodes[!to->node->index].run;
+    struct run *to = w.nodes[w.owners[key->partition_id].node].run,
+               *from = w.nodes[!to->node->index].run;
     fail_over();
-    w.owners[key->pid].stray = from->number;
-    struct store_move move = {.pid = key->pid};
+    w.owners[key->partition_id].stray = from->number;
+    struct store_move move = {.partition_id = key->partition_id};
     struct store_request moved = {
         .op = STORE_TRANSFER,
         .u.transfer = {

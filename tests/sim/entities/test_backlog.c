@@ -76,7 +76,7 @@ static void expect_taken(const char *id, uint64_t n)
 static struct entity *resident(const char *id)
 {
     uint64_t hash = name_hash(troupe_bytes_of("mill"), troupe_bytes_of(id));
-    return table_find(entities_table(entities(0), entity_pid("mill", id)), hash, 0,
+    return table_find(entities_table(entities(0), entity_partition_id("mill", id)), hash, 0,
                       troupe_bytes_of(id));
 }
 

@@ -11,7 +11,7 @@ static void blame(const char *id, const char *version)
     struct store_death death = {
         .generation = register_other().generation,
         .why = "abort() in the method add of bag/1",
-        .blamed = {.pid = partition_of(id),
+        .blamed = {.partition_id = partition_of(id),
                    .kind = troupe_bytes_of("bag"),
                    .id = troupe_bytes_of(id)},
         .version = version,
@@ -66,7 +66,7 @@ static void a_release_takes_effect_within_a_second(void **state)
     for (int i = 0; i < 3; i++)
         blame("1", "");
     assert_status(tried("1"), TROUPE_FAILED_PRECONDITION);
-    struct store_request request = {.u.release.key = {.pid = partition_of("1"),
+    struct store_request request = {.u.release.key = {.partition_id = partition_of("1"),
                                                       .kind = troupe_bytes_of("bag"),
                                                       .id = troupe_bytes_of("1")}};
     ask_store(STORE_RELEASE, &request);

@@ -54,9 +54,9 @@ static void a_lost_partition_leaves_them_in_doubt(void **state)
     struct ask *a = send_off(order("1", "ask", 7, TROUPE_DURABLE));
     pass_ms(50);
     struct store_request request = {0};
-    struct store_move move = {
-        .pid = name_partition(name_hash(troupe_bytes_of("clerk"), troupe_bytes_of("1")), 8),
-        .epoch = 1};
+    struct store_move move = {.partition_id = name_partition(
+                                  name_hash(troupe_bytes_of("clerk"), troupe_bytes_of("1")), 8),
+                              .epoch = 1};
     request.u.transfer = (struct store_transfer){.name = "n1",
                                                  .generation = stats().generation,
                                                  .to = "n2",

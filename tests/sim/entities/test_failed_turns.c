@@ -177,7 +177,7 @@ static void store_parked(const char *id, const char *cron)
     plans_reminder_changed(p, r);
     arena_init(&arena, 0, 0);
     struct store_row row = {
-        .key = {entity_pid("bell", id), troupe_bytes_of("bell"), troupe_bytes_of(id)},
+        .key = {entity_partition_id("bell", id), troupe_bytes_of("bell"), troupe_bytes_of(id)},
         .epoch = 1,
         .version = 1,
         .plans = plans_write(p, &arena),

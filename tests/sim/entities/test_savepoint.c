@@ -262,7 +262,8 @@ static int set_up(void **state)
     testcluster_begin(&t, 0, &defer, 1, 60000);
     testcluster_lock(&t, "b"); /* keeps a send in flight */
     es = &t.nodes[0].rt->entities;
-    e = table_find(&es->partitions[entity_pid("job", "a")], name_hash(B("job"), B("a")), 0, B("a"));
+    e = table_find(&es->partitions[entity_partition_id("job", "a")], name_hash(B("job"), B("a")), 0,
+                   B("a"));
     context__open(&ctx, es, e, NULL);
     assert_int_equal(troupe_timer_set(&ctx, 1, HOUR_MS), 0);
     assert_int_equal(troupe_timer_set_named(&ctx, "old", HOUR_MS, B("old")), 0);

@@ -117,7 +117,7 @@ static void a_receiver_that_is_held_back_hears_of_it_later(void **state)
     struct store_death death = {
         .generation = register_other().generation,
         .why = "abort() in the method take of diary/2",
-        .blamed = {.pid = name_partition(name_hash(kind, id), 8), .kind = kind, .id = id},
+        .blamed = {.partition_id = name_partition(name_hash(kind, id), 8), .kind = kind, .id = id},
         .version = "",
     };
     struct store_request request = {

@@ -29,18 +29,18 @@ static struct told ask(uint32_t bag, const char *method)
     return told;
 }
 
-static uint32_t pid_of(uint32_t bag)
+static uint32_t partition_id_of(uint32_t bag)
 {
     char id[16];
     snprintf(id, sizeof id, "%u", bag);
-    return entity_pid("bag", id);
+    return entity_partition_id("bag", id);
 }
 
 /* Returns the next bag of the same partition. */
 static uint32_t neighbour_of(uint32_t bag)
 {
     uint32_t next = bag + 1;
-    while (pid_of(next) != pid_of(bag))
+    while (partition_id_of(next) != partition_id_of(bag))
         next++;
     return next;
 }

@@ -267,21 +267,24 @@ static bool spoil(uint32_t bag)
     struct store_request owners = {.op = STORE_OWNERS, .arena = &arena};
     snprintf(id, sizeof id, "%u", bag);
     uint64_t hash = name_hash(troupe_bytes_of("bag"), troupe_bytes_of(id));
-    uint32_t pid = name_partition(hash, PARTITION_BITS);
+    uint32_t partition_id = name_partition(hash, PARTITION_BITS);
     arena_init(&arena, 0, 0);
     ask_store(&owners);
     const struct store_owners *map = &owners.u.owners;
     struct store_row row = {
-        .key = {.pid = pid, .kind = troupe_bytes_of("bag"), .id = troupe_bytes_of(id)},
-        .epoch = map->owners[pid].epoch,
+        .key = {.partition_id = partition_id,
+                .kind = troupe_bytes_of("bag"),
+                .id = troupe_bytes_of(id)},
+        .epoch = map->owners[partition_id].epoch,
         .version = 1,
         .state = troupe_bytes_of("xyz"),
     };
     struct store_request save = {.op = STORE_SAVE, .arena = &arena};
-    save.u.save = (struct store_save){.name = "n0",
-                                      .generation = map->nodes[map->owners[pid].node].generation,
-                                      .rows = &row,
-                                      .rows_n = 1};
+    save.u.save =
+        (struct store_save){.name = "n0",
+                            .generation = map->nodes[map->owners[partition_id].node].generation,
+                            .rows = &row,
+                            .rows_n = 1};
     ask_store(&save);
     bool applied = save.u.save.applied == 1;
     arena_close(&arena);

@@ -126,7 +126,7 @@ static void an_old_rule_never_shows_the_rows_of_a_stricter_release(void **state)
     assert_true(testcluster_until(&t, is_balanced, 2, 20000));
     for (char id[] = "a"; id[0] <= 'z'; id[0]++) {
         put("sale", id, "x 1");
-        old_n += ownership_is_owned(&t.nodes[0].rt->ownership, entity_pid("sale", id));
+        old_n += ownership_is_owned(&t.nodes[0].rt->ownership, entity_partition_id("sale", id));
     }
     assert_in_range(old_n, 1, 25);
     const struct result *r =

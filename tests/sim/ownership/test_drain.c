@@ -99,20 +99,20 @@ static void assert_state(uint32_t asked, uint32_t of, const char *state)
 }
 
 /* The cause of the latest change of the partition's owner, and who that is. */
-static void assert_latest(uint32_t pid, uint32_t owner, const char *cause)
+static void assert_latest(uint32_t partition_id, uint32_t owner, const char *cause)
 {
-    uint8_t payload[8] = {0x08, (uint8_t)(pid & 0x7f)};
+    uint8_t payload[8] = {0x08, (uint8_t)(partition_id & 0x7f)};
     size_t len = 2;
-    if (pid > 0x7f) {
+    if (partition_id > 0x7f) {
         payload[1] |= 0x80;
-        payload[len++] = (uint8_t)(pid >> 7);
+        payload[len++] = (uint8_t)(partition_id >> 7);
     }
     struct testcluster_answer a =
         testcluster_call(&t, 1, "$node", "self", "history", troupe_bytes(payload, len), 0, 1000);
     assert_int_equal(a.status, TROUPE_OK);
     Troupe__Rpc__History *h = troupe__rpc__history__unpack(NULL, a.payload.len, a.payload.data);
     assert_non_null(h);
-    assert_int_equal(h->partition, pid);
+    assert_int_equal(h->partition, partition_id);
     assert_true(h->n_changes > 0);
     assert_string_equal(h->changes[0]->cause, cause);
     assert_string_equal(h->changes[0]->owner, t.nodes[owner].name);
@@ -120,7 +120,7 @@ static void assert_latest(uint32_t pid, uint32_t owner, const char *cause)
 }
 
 /* Whose the partition is, as the store says. */
-static uint32_t stored_owner(uint32_t asked, uint32_t pid)
+static uint32_t stored_owner(uint32_t asked, uint32_t partition_id)
 {
     struct testcluster_answer a = ask_node(asked, "owners");
     Troupe__Rpc__Owners *o = troupe__rpc__owners__unpack(NULL, a.payload.len, a.payload.data);
@@ -128,7 +128,8 @@ static uint32_t stored_owner(uint32_t asked, uint32_t pid)
     assert_non_null(o);
     assert_int_equal(o->n_owner, 256);
     for (uint32_t i = 0; i < TESTCLUSTER_NODES_MAX; i++) {
-        if (o->owner[pid] != 0 && strcmp(o->nodes[o->owner[pid] - 1]->name, t.nodes[i].name) == 0)
+        if (o->owner[partition_id] != 0 &&
+            strcmp(o->nodes[o->owner[partition_id] - 1]->name, t.nodes[i].name) == 0)
             found = i;
     }
     troupe__rpc__owners__free_unpacked(o, NULL);

@@ -155,7 +155,7 @@ static void blame(const char *id, uint64_t generation)
     struct store_death death = {
         .generation = generation,
         .why = "abort() in info of bag",
-        .blamed = {.pid = name_partition(name_hash(kind, of), 8), .kind = kind, .id = of},
+        .blamed = {.partition_id = name_partition(name_hash(kind, of), 8), .kind = kind, .id = of},
         .version = ""};
     struct arena arena;
     arena_init(&arena, 0, 0);

@@ -19,12 +19,12 @@ static enum troupe_status status(const struct ask *a, size_t i)
 /* This node is evicted without knowing; the other one claims the bag's partition, and leaves. */
 static void have_it_for_a_moment(const char *bag)
 {
-    store_pid pid = partition_of(bag);
+    store_partition_id partition_id = partition_of(bag);
     struct store_request request = {0};
     assert_true(store_memory_evict(t.store, "n1"));
     uint64_t other = register_other().generation;
-    request.u.claim =
-        (struct store_claim){.name = "n2", .generation = other, .pids = &pid, .pids_n = 1};
+    request.u.claim = (struct store_claim){
+        .name = "n2", .generation = other, .partition_ids = &partition_id, .partition_ids_n = 1};
     ask_store(STORE_CLAIM, &request);
     assert_int_equal(request.u.claim.claimed_n, 1);
     request.u.leave = (struct store_leave){.name = "n2", .generation = other};
@@ -146,7 +146,7 @@ static void every_fenced_partition_is_noticed(void **state)
 static void write_row(const char *bag, uint64_t version, uint64_t token)
 {
     struct store_row row = {
-        .key = {.pid = partition_of(bag),
+        .key = {.partition_id = partition_of(bag),
                 .kind = troupe_bytes_of("bag"),
                 .id = troupe_bytes_of(bag)},
         .epoch = 1,

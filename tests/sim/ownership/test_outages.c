@@ -86,13 +86,14 @@ static void a_call_does_not_go_to_and_fro(void **state)
     start_calm(2);
     uint32_t bag = bag_of(0, "n1");
     snprintf(id, sizeof id, "%u", bag);
-    uint32_t pid = name_partition(name_hash(troupe_bytes_of("bag"), troupe_bytes_of(id)), 8);
+    uint32_t partition_id =
+        name_partition(name_hash(troupe_bytes_of("bag"), troupe_bytes_of(id)), 8);
     t.store_down = true;
     assert_true(testcluster_until(&t, is_suspended, 0, 6000) &&
                 testcluster_until(&t, is_suspended, 1, 6000));
     struct runtime *rt = t.nodes[1].rt;
-    owner_map_set(&rt->ownership_part.owner_map, pid, troupe_bytes_of("n0"),
-                  rt->ownership.entries[pid].epoch + 1);
+    owner_map_set(&rt->ownership_part.owner_map, partition_id, troupe_bytes_of("n0"),
+                  rt->ownership.entries[partition_id].epoch + 1);
     uint64_t before = forwarded(0) + forwarded(1);
     assert_int_equal(give(0, bag, "put", 1).status, TROUPE_UNAVAILABLE);
     assert_int_equal(forwarded(0) + forwarded(1), before + 2);

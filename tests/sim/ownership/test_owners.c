@@ -13,8 +13,8 @@ static void poison(uint32_t n, const char *from, const char *owner, uint64_t mor
     struct owner_map wrong;
     assert_int_equal(owner_map_init(&wrong, 256, 4), 0);
     owner_map_set_audience(&wrong, 3, 1);
-    for (uint32_t pid = 0; pid < 256; pid++)
-        owner_map_set(&wrong, pid, troupe_bytes_of(owner), more + pid);
+    for (uint32_t partition_id = 0; partition_id < 256; partition_id++)
+        owner_map_set(&wrong, partition_id, troupe_bytes_of(owner), more + partition_id);
     size_t len = owner_map_put_news(&wrong, payload, sizeof payload);
     struct gossip_frame frame = {.type = GOSSIP_OWNERS,
                                  .from = troupe_bytes_of(from),
@@ -33,22 +33,22 @@ static void poison(uint32_t n, const char *from, const char *owner, uint64_t mor
 static uint32_t wrong_entries(uint32_t n, uint32_t nodes)
 {
     uint32_t wrong = 0;
-    for (uint32_t pid = 0; pid < 256; pid++) {
+    for (uint32_t partition_id = 0; partition_id < 256; partition_id++) {
         struct runtime *rt = t.nodes[n].rt;
-        struct owner owner = owner_map_get(&rt->ownership_part.owner_map, pid);
+        struct owner owner = owner_map_get(&rt->ownership_part.owner_map, partition_id);
         uint32_t held = TESTCLUSTER_NODES_MAX;
         for (uint32_t i = 0; i < nodes; i++) {
-            if (ownership_is_held(&t.nodes[i].rt->ownership, pid))
+            if (ownership_is_held(&t.nodes[i].rt->ownership, partition_id))
                 held = i;
         }
         assert_true(held < nodes);
         const struct node_info *believed =
-            members_node(&rt->members, rt->ownership.entries[pid].node);
-        bool right = owner.epoch == t.nodes[held].rt->ownership.entries[pid].epoch &&
+            members_node(&rt->members, rt->ownership.entries[partition_id].node);
+        bool right = owner.epoch == t.nodes[held].rt->ownership.entries[partition_id].epoch &&
                      troupe_bytes_equal(owner.name, troupe_bytes_of(t.nodes[held].name));
         if (held != n)
             right &= believed != NULL && strcmp(believed->name, t.nodes[held].name) == 0 &&
-                     rt->ownership.entries[pid].epoch == owner.epoch;
+                     rt->ownership.entries[partition_id].epoch == owner.epoch;
         wrong += !right;
     }
     return wrong;

@@ -131,9 +131,10 @@ static void the_end_of_a_run_makes_the_sweep_ask_again(void **state)
     struct runtime *rt = t.nodes[0].rt;
     uint32_t wrong = nodes_find(&rt->members.nodes, troupe_bytes_of("n1"));
     uint32_t victim = nodes_find(&rt->members.nodes, troupe_bytes_of("n2"));
-    for (uint32_t pid = 0; pid < PARTITIONS; pid++) {
-        if (!ownership_is_held(&rt->ownership, pid) && rt->ownership.entries[pid].node == victim)
-            rt->ownership.entries[pid].node = wrong;
+    for (uint32_t partition_id = 0; partition_id < PARTITIONS; partition_id++) {
+        if (!ownership_is_held(&rt->ownership, partition_id) &&
+            rt->ownership.entries[partition_id].node == victim)
+            rt->ownership.entries[partition_id].node = wrong;
     }
     testcluster_crash(&t, 2);
     assert_true(testcluster_until(&t, all_are_owned, 0, 12000));
@@ -296,15 +297,16 @@ static void a_missed_claim_learns_the_owner_without_the_map(void **state)
 {
     start(3);
     struct runtime *rt = t.nodes[0].rt;
-    uint32_t owner = nodes_find(&rt->members.nodes, troupe_bytes_of("n1")), pid = 0;
-    while (ownership_is_held(&rt->ownership, pid) || rt->ownership.entries[pid].node != owner)
-        pid++;
+    uint32_t owner = nodes_find(&rt->members.nodes, troupe_bytes_of("n1")), partition_id = 0;
+    while (ownership_is_held(&rt->ownership, partition_id) ||
+           rt->ownership.entries[partition_id].node != owner)
+        partition_id++;
     t.nodes[0].cut = true;
-    rt->ownership.entries[pid].node = NODE_NONE;
-    ownership_want(&rt->ownership, pid);
+    rt->ownership.entries[partition_id].node = NODE_NONE;
+    ownership_want(&rt->ownership, partition_id);
     assert_true(testcluster_until(&t, is_claiming, 0, 1000));
     testcluster_run(&t, 10);
-    assert_int_equal(rt->ownership.entries[pid].node, owner);
+    assert_int_equal(rt->ownership.entries[partition_id].node, owner);
     assert_int_equal(seen.maps, 0);
 }
 

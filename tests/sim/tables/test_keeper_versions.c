@@ -19,7 +19,7 @@ static void lose_five_numbers(void)
     uint32_t bag = 0;
     do
         snprintf(id, sizeof id, "%u", ++bag);
-    while (entity_pid("bag", id) != entity_pid("leaf", "x"));
+    while (entity_partition_id("bag", id) != entity_partition_id("leaf", "x"));
     for (uint64_t token = 1; token <= 5; token++)
         assert_int_equal(call_bag(0, bag, "add", token, 5000).status, TROUPE_OK);
     call_bag(0, bag, "crash", 0, 5000);

@@ -133,7 +133,7 @@ static void a_report_runs_when_the_lock_ends(void **state)
     say(0, "emit", "1");
     struct entities *es = &t.nodes[0].rt->entities;
     const struct troupe_bytes id = troupe_bytes_of("a");
-    const struct entity *e = table_find(&es->partitions[entity_pid("job", "a")],
+    const struct entity *e = table_find(&es->partitions[entity_partition_id("job", "a")],
                                         name_hash(troupe_bytes_of("job"), id), 0, id);
     assert_int_equal(task_first(entity__plans(e))->output.n, 0);
     testcluster_run(&t, 300);
@@ -142,7 +142,7 @@ static void a_report_runs_when_the_lock_ends(void **state)
 }
 
 /* Leaves an outcome waiting for the lock of job/a, and a later cancel for its frozen partition. */
-static void freeze_between_report_and_cancel(uint32_t pid)
+static void freeze_between_report_and_cancel(uint32_t partition_id)
 {
     struct rpc_call cancel = {.kind = troupe_bytes_of("job"),
                               .id = troupe_bytes_of("a"),
@@ -154,16 +154,16 @@ static void freeze_between_report_and_cancel(uint32_t pid)
     testcluster_run(&t, 100);
     t.save_ns = 0;
     say(0, "finish", "\"OK\",1");
-    ownership_freeze(&t.nodes[0].rt->ownership, pid);
+    ownership_freeze(&t.nodes[0].rt->ownership, partition_id);
     testcluster_begin(&t, 0, &cancel, 1, 2000);
     testcluster_run(&t, 10);
     assert_false(is_unlocked(&t, 0));
 }
 
-static void assert_report_runs_first(uint32_t pid)
+static void assert_report_runs_first(uint32_t partition_id)
 {
     testcluster_run(&t, 200);
-    handoff_confirmed(&t.nodes[0].rt->handoffs, pid);
+    handoff_confirmed(&t.nodes[0].rt->handoffs, partition_id);
     testcluster_wake(&t, 0);
     testcluster_run(&t, 500);
     assert_outcomes("a", "OK(1)[];");
@@ -171,17 +171,17 @@ static void assert_report_runs_first(uint32_t pid)
 
 static void a_report_stays_first_if_the_lock_ends_in_a_frozen_partition(void **state)
 {
-    uint32_t pid = entity_pid("job", "a");
-    freeze_between_report_and_cancel(pid);
-    assert_report_runs_first(pid);
+    uint32_t partition_id = entity_partition_id("job", "a");
+    freeze_between_report_and_cancel(partition_id);
+    assert_report_runs_first(partition_id);
 }
 
 static void a_report_stays_first_if_its_entity_is_dropped(void **state)
 {
-    uint32_t pid = entity_pid("job", "a");
-    freeze_between_report_and_cancel(pid);
-    partition_drop(&t.nodes[0].rt->entities, pid, false);
-    assert_report_runs_first(pid);
+    uint32_t partition_id = entity_partition_id("job", "a");
+    freeze_between_report_and_cancel(partition_id);
+    partition_drop(&t.nodes[0].rt->entities, partition_id, false);
+    assert_report_runs_first(partition_id);
 }
 
 static void a_committed_cancel_stops_the_attempt(void **state)

@@ -67,7 +67,8 @@ static void start(uint32_t nodes)
     pass(nodes == 1 ? 0 : EXPIRY_MS + 5000);
     do
         snprintf(id, sizeof id, "%d", i++);
-    while (!ownership_is_owned(t.nodes[nodes - 1].rt->topics.ownership, entity_pid("room", id)));
+    while (!ownership_is_owned(t.nodes[nodes - 1].rt->topics.ownership,
+                               entity_partition_id("room", id)));
     snprintf(topic, sizeof topic, "room:%s", id);
 }
 

@@ -213,8 +213,8 @@ static void who_loses_a_partition_knows_its_owner(void **state)
     char topic[32];
     start_calm(3);
     testcluster_run(&t, 3000);
-    for (uint32_t pid = 0; pid < PARTITIONS; pid++)
-        of_2[pid] = ownership_is_held(&t.nodes[2].rt->ownership, pid);
+    for (uint32_t partition_id = 0; partition_id < PARTITIONS; partition_id++)
+        of_2[partition_id] = ownership_is_held(&t.nodes[2].rt->ownership, partition_id);
     assert_true(store_memory_keep(t.store));
     testcluster_crash(&t, 2);
     assert_true(testcluster_until(&t, is_balanced, 2, 30000));
@@ -250,8 +250,9 @@ static void a_wrong_owner_is_mended_for_watchers(void **state)
         testcluster_run(&t, 30000);
         snprintf(topic, sizeof topic, "board:%s", id);
         struct runtime *rt = t.nodes[0].rt;
-        uint32_t pid = partition_of(topic);
-        assert_true(ownership_learn(&rt->ownership, pid, rt->ownership.entries[pid].epoch,
+        uint32_t partition_id = partition_of(topic);
+        assert_true(ownership_learn(&rt->ownership, partition_id,
+                                    rt->ownership.entries[partition_id].epoch,
                                     nodes_find(&rt->members.nodes, troupe_bytes_of(wrong[i]))));
         t.nodes[3].refuses = TROUPE_UNAVAILABLE;
         struct watcher w = watcher_of(topic);

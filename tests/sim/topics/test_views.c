@@ -220,9 +220,10 @@ static void a_forwarded_read_is_not_answered_from_a_copy(void **state)
     assert_view(0, id, 0, "ab");
 
     struct runtime *rt = t.nodes[0].rt;
-    uint32_t pid = name_partition(name_hash(troupe_bytes_of("board"), troupe_bytes_of(id)),
-                                  rt->self.partition_bits);
-    assert_true(ownership_learn(&rt->ownership, pid, rt->ownership.entries[pid].epoch,
+    uint32_t partition_id = name_partition(name_hash(troupe_bytes_of("board"), troupe_bytes_of(id)),
+                                           rt->self.partition_bits);
+    assert_true(ownership_learn(&rt->ownership, partition_id,
+                                rt->ownership.entries[partition_id].epoch,
                                 nodes_find(&rt->members.nodes, troupe_bytes_of("n2"))));
     assert_view(0, id, 2000, "ab");
 }

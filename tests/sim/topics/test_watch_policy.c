@@ -77,7 +77,8 @@ static void start(bool has_policy)
     testcluster_run(&t, 30000); /* lists of watchers are complete by then */
     do
         snprintf(id, sizeof id, "%d", i++);
-    while (!ownership_is_owned(t.nodes[OWNER].rt->topics.ownership, entity_pid("club", id)));
+    while (
+        !ownership_is_owned(t.nodes[OWNER].rt->topics.ownership, entity_partition_id("club", id)));
     snprintf(topic, sizeof topic, "club:%s", id);
     call("admit", "ab");
     call("show", "v");

@@ -243,7 +243,8 @@ static void a_refusal_by_another_entity_does_not_lose_a_message(void **state)
 static uint32_t receipts_of(const char *name)
 {
     const struct troupe_bytes id = troupe_bytes_of(name);
-    const struct table *table = &t.nodes[0].rt->entities.partitions[entity_pid("wallet", name)];
+    const struct table *table =
+        &t.nodes[0].rt->entities.partitions[entity_partition_id("wallet", name)];
     return entity__plans(table_find(table, name_hash(troupe_bytes_of("wallet"), id), 0, id))
         ->receipts_n;
 }
@@ -339,7 +340,7 @@ static void done_sweeping(struct store_request *request)
 
 static void sweep(const char *id)
 {
-    const struct store_key key = {.pid = entity_pid("wallet", id),
+    const struct store_key key = {.partition_id = entity_partition_id("wallet", id),
                                   .kind = troupe_bytes_of("wallet"),
                                   .id = troupe_bytes_of(id)};
     struct store_request r = {.op = STORE_SWEEP, .arena = &arena, .done = done_sweeping};

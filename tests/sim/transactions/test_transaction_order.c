@@ -184,7 +184,8 @@ static void only_a_batch_waits_in_a_wait_queue_during_an_outage(void **state)
 
 static bool is_frozen_for_ann(struct testcluster *tc, uint32_t n)
 {
-    return tc->nodes[n].rt->ownership.entries[entity_pid("wallet", ann)].state == OWNERSHIP_FROZEN;
+    return tc->nodes[n].rt->ownership.entries[entity_partition_id("wallet", ann)].state ==
+           OWNERSHIP_FROZEN;
 }
 
 /* The second call is parked while the first still has the lock. */
@@ -315,7 +316,7 @@ static void a_participants_call_does_not_wait(void **state)
 static void a_handoff_of_another_partition_leaves_the_wait_queue(void **state)
 {
     put_a_cast_aside(5 * TRIP_MS);
-    partition_rest(&t.nodes[0].rt->entities, entity_pid("wallet", ann) ^ 1, 0);
+    partition_rest(&t.nodes[0].rt->entities, entity_partition_id("wallet", ann) ^ 1, 0);
     assert_string_equal(balance(0, ann), "100");
     assert_int_equal(trips(), 0);
 }

@@ -109,7 +109,7 @@ static void no_read_is_repeated_after_a_lock_has_ended(void **state)
 static struct entity *wallet_on_node_0(const char *name)
 {
     const struct troupe_bytes id = troupe_bytes_of(name);
-    return table_find(&t.nodes[0].rt->entities.partitions[entity_pid("wallet", name)],
+    return table_find(&t.nodes[0].rt->entities.partitions[entity_partition_id("wallet", name)],
                       name_hash(troupe_bytes_of("wallet"), id), 0, id);
 }
 

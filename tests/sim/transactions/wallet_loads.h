@@ -40,7 +40,7 @@ static inline const char *unloaded_beside(const char *neighbour)
     char id[ID_BYTES];
     do
         snprintf(id, sizeof id, "far%u", number++);
-    while (entity_pid("wallet", id) != entity_pid("wallet", neighbour));
+    while (entity_partition_id("wallet", id) != entity_partition_id("wallet", neighbour));
     return TEXT("%s", id);
 }
 

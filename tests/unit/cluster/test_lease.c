@@ -287,29 +287,30 @@ static void lost_is_lost(void **state)
 }
 
 /* Something that may happen to a partition in its state; epochs: the store's. */
-static void ownership_happen(struct ownership *o, struct dice *d, uint32_t pid, uint64_t *epochs)
+static void ownership_happen(struct ownership *o, struct dice *d, uint32_t partition_id,
+                             uint64_t *epochs)
 {
-    switch ((enum ownership_state)o->entries[pid].state) {
+    switch ((enum ownership_state)o->entries[partition_id].state) {
     case OWNERSHIP_FOREIGN:
     case OWNERSHIP_WANTED:
         if (dice_below(d, 10) == 0)
-            ownership_take(o, pid, ++epochs[pid]);
+            ownership_take(o, partition_id, ++epochs[partition_id]);
         else if (dice_below(d, 2) == 0)
-            ownership_want(o, pid);
+            ownership_want(o, partition_id);
         else
-            ownership_unwant(o, pid);
+            ownership_unwant(o, partition_id);
         break;
     case OWNERSHIP_OWNED:
         if (dice_below(d, 2) == 0)
-            ownership_freeze(o, pid);
+            ownership_freeze(o, partition_id);
         else
-            ownership_lose(o, pid);
+            ownership_lose(o, partition_id);
         break;
     case OWNERSHIP_FROZEN:
         if (dice_below(d, 2) == 0)
-            ownership_give(o, pid, ++epochs[pid], 7);
+            ownership_give(o, partition_id, ++epochs[partition_id], 7);
         else
-            ownership_thaw(o, pid);
+            ownership_thaw(o, partition_id);
         break;
     case OWNERSHIP_CLAIMING:
     case OWNERSHIP_STATES:
@@ -336,15 +337,15 @@ static void retried_partitions_do_not_starve_the_others(void **state)
     (void)state;
     static const uint32_t first[] = {0, 4, 8, 0}, count[] = {4, 4, 2, 4};
     struct ownership o;
-    uint32_t pids[4];
+    uint32_t partition_ids[4];
     assert_int_equal(ownership_init(&o, 16), 0);
-    for (uint32_t pid = 0; pid < 10; pid++)
-        ownership_want(&o, pid);
+    for (uint32_t partition_id = 0; partition_id < 10; partition_id++)
+        ownership_want(&o, partition_id);
     for (size_t round = 0; round < 4; round++) {
-        assert_int_equal(ownership_ask(&o, pids, 4), count[round]);
-        assert_int_equal(pids[0], first[round]);
+        assert_int_equal(ownership_ask(&o, partition_ids, 4), count[round]);
+        assert_int_equal(partition_ids[0], first[round]);
         for (size_t i = 0; i < count[round]; i++)
-            ownership_retry(&o, pids[i]);
+            ownership_retry(&o, partition_ids[i]);
     }
     ownership_close(&o);
 }
@@ -355,26 +356,26 @@ static void ownership_counts_are_right(void **state)
     enum { N = 256 };
     struct dice d = dice_new(5);
     struct ownership o;
-    uint32_t pids[N];
+    uint32_t partition_ids[N];
     uint64_t epochs[N] = {0};
     assert_int_equal(ownership_init(&o, N), 0);
     for (int round = 0; round < 5000; round++) {
-        size_t n = ownership_ask(&o, pids, 1 + dice_below(&d, 40));
+        size_t n = ownership_ask(&o, partition_ids, 1 + dice_below(&d, 40));
         for (size_t i = 0; i < n; i++) {
-            assert_true(i == 0 || pids[i] > pids[i - 1]);
+            assert_true(i == 0 || partition_ids[i] > partition_ids[i - 1]);
             uint64_t what = dice_below(&d, 3);
             if (what == 0)
-                ownership_win(&o, pids[i], ++epochs[pids[i]]);
+                ownership_win(&o, partition_ids[i], ++epochs[partition_ids[i]]);
             else if (what == 1)
-                ownership_miss(&o, pids[i]);
+                ownership_miss(&o, partition_ids[i]);
             else
-                ownership_retry(&o, pids[i]);
+                ownership_retry(&o, partition_ids[i]);
         }
         for (int i = 0; i < 8; i++)
             ownership_happen(&o, &d, (uint32_t)dice_below(&d, N), epochs);
-        uint32_t pid = (uint32_t)dice_below(&d, N);
-        if (!ownership_is_held(&o, pid) && epochs[pid] > 0)
-            ownership_learn(&o, pid, dice_below(&d, epochs[pid] + 1), 3);
+        uint32_t partition_id = (uint32_t)dice_below(&d, N);
+        if (!ownership_is_held(&o, partition_id) && epochs[partition_id] > 0)
+            ownership_learn(&o, partition_id, dice_below(&d, epochs[partition_id] + 1), 3);
         ownership_is_consistent(&o, epochs);
     }
     ownership_close(&o);

@@ -23,14 +23,15 @@ static struct owner_map map_new(uint32_t partitions, uint32_t names_max)
     return m;
 }
 
-static bool set(struct owner_map *m, uint32_t pid, const char *name, uint64_t epoch)
+static bool set(struct owner_map *m, uint32_t partition_id, const char *name, uint64_t epoch)
 {
-    return owner_map_set(m, pid, troupe_bytes_of(name), epoch);
+    return owner_map_set(m, partition_id, troupe_bytes_of(name), epoch);
 }
 
-static void assert_owner(const struct owner_map *m, uint32_t pid, const char *name, uint64_t epoch)
+static void assert_owner(const struct owner_map *m, uint32_t partition_id, const char *name,
+                         uint64_t epoch)
 {
-    struct owner owner = owner_map_get(m, pid);
+    struct owner owner = owner_map_get(m, partition_id);
     assert_int_equal(owner.epoch, epoch);
     assert_int_equal(owner.name.len, strlen(name));
     assert_memory_equal(owner.name.data == NULL ? (const void *)"" : owner.name.data, name,
@@ -39,8 +40,8 @@ static void assert_owner(const struct owner_map *m, uint32_t pid, const char *na
 
 static void assert_same(const struct owner_map *a, const struct owner_map *b)
 {
-    for (uint32_t pid = 0; pid < a->partitions; pid++) {
-        struct owner x = owner_map_get(a, pid), y = owner_map_get(b, pid);
+    for (uint32_t partition_id = 0; partition_id < a->partitions; partition_id++) {
+        struct owner x = owner_map_get(a, partition_id), y = owner_map_get(b, partition_id);
         assert_true(troupe_bytes_equal(x.name, y.name));
         assert_int_equal(x.epoch, y.epoch);
     }
@@ -189,8 +190,8 @@ static void test_news_stop(void **state)
     for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
         struct owner_map m = map_new(256, 4);
         owner_map_set_audience(&m, cases[i].members, cases[i].mult);
-        for (uint32_t pid = 0; pid < 256; pid++)
-            set(&m, pid, "a", 1 + pid % 3);
+        for (uint32_t partition_id = 0; partition_id < 256; partition_id++)
+            set(&m, partition_id, "a", 1 + partition_id % 3);
         for (uint32_t times = 0; times < cases[i].times; times++) {
             assert_true(owner_map_has_news(&m));
             assert_true(owner_map_put_news(&m, out, SIZE) > 0);
@@ -213,10 +214,10 @@ static void test_news_least_told_first(void **state)
     struct owner_map_diff diff;
     struct owner_map a = map_new(4096, 64), b = map_new(4096, 64);
     struct dice d = dice_new(3);
-    for (uint32_t pid = 0; pid < 4096; pid++) {
+    for (uint32_t partition_id = 0; partition_id < 4096; partition_id++) {
         char name[32];
         snprintf(name, sizeof name, "node-%llu", (unsigned long long)dice_below(&d, 60));
-        set(&a, pid, name, dice_throw(&d) & OWNER_MAP_EPOCH_MAX);
+        set(&a, partition_id, name, dice_throw(&d) & OWNER_MAP_EPOCH_MAX);
     }
     uint32_t frames = 0, first = 0, min = OWNER_MAP_PAYLOAD_BYTES_MIN;
     for (; owner_map_has_news(&a); frames++) {
@@ -281,8 +282,9 @@ static void test_exchange_ends_when_refused(void **state)
 {
     (void)state;
     struct owner_map a = map_new(256, 9), b = map_new(256, 2);
-    for (uint32_t pid = 0; pid < 9; pid++)
-        set(&a, pid, (const char *[]){"a", "b", "c", "d", "e", "f", "g", "h", "i"}[pid], 1);
+    for (uint32_t partition_id = 0; partition_id < 9; partition_id++)
+        set(&a, partition_id,
+            (const char *[]){"a", "b", "c", "d", "e", "f", "g", "h", "i"}[partition_id], 1);
     static uint8_t out[SIZE];
     struct owner_map_diff at_a, at_b, none;
     assert_applies(&a, out, owner_map_put_digest(&b, out, SIZE), &at_a);
@@ -307,11 +309,11 @@ static void test_answer_keeps_room_for_hashes(void **state)
         bool is_run = i % 2 != 0;
         size_t size = sizes[i / 2];
         struct owner_map a = map_new(PARTITIONS_MAX, 300), b = map_new(PARTITIONS_MAX, 300);
-        for (uint32_t pid = 0; pid < PARTITIONS_MAX; pid++) {
-            bool is_row = pid < size / 9;
-            set(&a, pid, "a", 1); /* so that all differ */
+        for (uint32_t partition_id = 0; partition_id < PARTITIONS_MAX; partition_id++) {
+            bool is_row = partition_id < size / 9;
+            set(&a, partition_id, "a", 1); /* so that all differ */
             if (is_row || is_run)
-                set(&b, pid, "b", is_row ? dice_throw(&d) & OWNER_MAP_EPOCH_MAX : 5);
+                set(&b, partition_id, "b", is_row ? dice_throw(&d) & OWNER_MAP_EPOCH_MAX : 5);
         }
         uint8_t *out = malloc(SIZE), *in = malloc(size);
         assert_true(out != NULL && in != NULL);
@@ -344,7 +346,7 @@ static void fill(struct owner_map *m, struct dice *d, enum epochs epochs, bool s
     static const char *const names[] = {"troupe-0.troupe.default.svc",
                                         "troupe-1.troupe.default.svc",
                                         "troupe-2.troupe.default.svc"};
-    for (uint32_t pid = 0; pid < m->partitions; pid++) {
+    for (uint32_t partition_id = 0; partition_id < m->partitions; partition_id++) {
         uint64_t epoch = 5 * timeline + 1;
         if (epochs == NEARBY)
             epoch += dice_below(d, 60);
@@ -352,7 +354,8 @@ static void fill(struct owner_map *m, struct dice *d, enum epochs epochs, bool s
             epoch += dice_below(d, 60) - dice_below(d, 2) * timeline;
         else if (epochs == FAR_APART)
             epoch += dice_below(d, 8000);
-        set(m, pid, names[scattered ? dice_below(d, 3) : pid * 3 / m->partitions], epoch);
+        set(m, partition_id, names[scattered ? dice_below(d, 3) : partition_id * 3 / m->partitions],
+            epoch);
     }
 }
 
@@ -397,8 +400,8 @@ static void test_bytes(void **state)
     static uint8_t out[SIZE];
     struct owner_map_diff diff;
     struct owner_map a = map_new(256, 4), b = map_new(256, 4);
-    for (uint32_t pid = 0; pid < 3; pid++)
-        set(&a, pid, "a", 2);
+    for (uint32_t partition_id = 0; partition_id < 3; partition_id++)
+        set(&a, partition_id, "a", 2);
     set(&a, 5, "b", 3);
     set(&a, 6, "a", 1);
     size_t len = owner_map_put_news(&a, out, SIZE);
@@ -500,10 +503,10 @@ static void test_hostile_names(void **state)
     owner_map_close(&b);
 }
 
-static bool correct(struct owner_map *m, uint32_t pid, const char *name, uint64_t epoch,
+static bool correct(struct owner_map *m, uint32_t partition_id, const char *name, uint64_t epoch,
                     uint32_t asked)
 {
-    return owner_map_correct(m, pid, troupe_bytes_of(name), epoch, asked);
+    return owner_map_correct(m, partition_id, troupe_bytes_of(name), epoch, asked);
 }
 
 /* News of b's, to a. */

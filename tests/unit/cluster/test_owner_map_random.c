@@ -111,9 +111,9 @@ static void gossip(struct world *w)
 
 /* ---- the oracle ---- */
 
-static void oracle_set(struct world *w, uint32_t pid, const char *name, uint64_t epoch)
+static void oracle_set(struct world *w, uint32_t partition_id, const char *name, uint64_t epoch)
 {
-    struct record *r = &w->oracle[pid];
+    struct record *r = &w->oracle[partition_id];
     if (epoch < r->epoch || (epoch == r->epoch && strcmp(name, r->name) <= 0))
         return;
     r->epoch = epoch;
@@ -142,23 +142,24 @@ static void claim(struct world *w)
     if (below(w, 10) != 0)
         snprintf(name, sizeof name, "%s%u", below(w, 2) == 0 ? "n" : "another-node-", below(w, 9));
     uint32_t n = 1 + below(w, below(w, 8) == 0 ? w->partitions : 9);
-    uint32_t step = 1 + below(w, 3), pid = below(w, w->partitions);
+    uint32_t step = 1 + below(w, 3), partition_id = below(w, w->partitions);
     uint32_t spread = below(w, 3) == 0 ? 5 : 1;
     uint64_t epoch = random_epoch(w);
-    for (uint32_t i = 0; i < n; i++, pid = (pid + step) % w->partitions) {
+    for (uint32_t i = 0; i < n; i++, partition_id = (partition_id + step) % w->partitions) {
         uint64_t at = epoch - below(w, spread) % (epoch + 1);
-        owner_map_set(m, pid, troupe_bytes_of(name), at);
-        oracle_set(w, pid, name, at);
+        owner_map_set(m, partition_id, troupe_bytes_of(name), at);
+        oracle_set(w, partition_id, name, at);
     }
 }
 
 static void assert_converged(struct world *w)
 {
     for (uint32_t i = 0; i < w->maps_n; i++) {
-        for (uint32_t pid = 0; pid < w->partitions; pid++) {
-            struct owner owner = owner_map_get(&w->maps[i], pid);
-            assert_int_equal(owner.epoch, w->oracle[pid].epoch);
-            assert_true(troupe_bytes_equal(owner.name, troupe_bytes_of(w->oracle[pid].name)));
+        for (uint32_t partition_id = 0; partition_id < w->partitions; partition_id++) {
+            struct owner owner = owner_map_get(&w->maps[i], partition_id);
+            assert_int_equal(owner.epoch, w->oracle[partition_id].epoch);
+            assert_true(
+                troupe_bytes_equal(owner.name, troupe_bytes_of(w->oracle[partition_id].name)));
         }
         assert_int_equal(owner_map_hash(&w->maps[i]), owner_map_hash(&w->maps[0]));
         assert_int_equal(owner_map_refused(&w->maps[i]), 0);
@@ -214,24 +215,26 @@ static void test_changes_are_enough(void **state)
     world_open(&w, 3, 1024);
     for (uint32_t step = 0; step < 3000; step++) {
         struct owner_map *other = &w.maps[1 + below(&w, 2)];
-        uint32_t pid = below(&w, w.partitions);
+        uint32_t partition_id = below(&w, w.partitions);
         name[1] = (char)('0' + below(&w, 9));
-        for (uint32_t n = below(&w, 40); n > 0; n--, pid = (pid + 1) % w.partitions)
-            owner_map_set(other, pid, troupe_bytes_of(name), step + 1);
+        for (uint32_t n = below(&w, 40); n > 0;
+             n--, partition_id = (partition_id + 1) % w.partitions)
+            owner_map_set(other, partition_id, troupe_bytes_of(name), step + 1);
         gossip(&w);
         deliver(&w);
         bool stops = false;
-        while (!stops && (pid = owner_map_next_change(&w.maps[0])) != OWNER_MAP_NONE) {
-            uint64_t epoch = owner_map_get(&w.maps[0], pid).epoch;
-            assert_true(epoch > seen[pid]); /* several changes before it is handed out are one */
-            seen[pid] = epoch;
+        while (!stops && (partition_id = owner_map_next_change(&w.maps[0])) != OWNER_MAP_NONE) {
+            uint64_t epoch = owner_map_get(&w.maps[0], partition_id).epoch;
+            assert_true(epoch >
+                        seen[partition_id]); /* several changes before it is handed out are one */
+            seen[partition_id] = epoch;
             changes++;
             stops = below(&w, 40) == 0; /* the rest later */
         }
         if (stops)
             continue;
-        for (pid = 0; pid < w.partitions; pid++)
-            assert_int_equal(seen[pid], owner_map_get(&w.maps[0], pid).epoch);
+        for (partition_id = 0; partition_id < w.partitions; partition_id++)
+            assert_int_equal(seen[partition_id], owner_map_get(&w.maps[0], partition_id).epoch);
     }
     assert_true(changes > w.partitions);
     world_close(&w);

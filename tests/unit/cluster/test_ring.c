@@ -87,7 +87,7 @@ static void build(struct ring *ring, const struct cast *c)
 
 /* A member asks for a partition. */
 struct claim {
-    uint32_t pid, member;
+    uint32_t partition_id, member;
     uint64_t tie;
 };
 
@@ -117,9 +117,11 @@ static const struct claim *next_claim(struct claims *all)
         for (uint32_t m = 0; m < c->n; m++) {
             struct troupe_bytes name = c->members[m].name;
             uint64_t hash = XXH3_64bits_withSeed(name.data, name.len, RING_TURN_SEED);
-            uint32_t pid = ring_turn_pid(ring_turn_key(hash, all->sub), all->turn, all->bits);
+            uint32_t partition_id =
+                ring_turn_partition_id(ring_turn_key(hash, all->sub), all->turn, all->bits);
             if (all->sub < c->members[m].weight)
-                all->of_sub_turn[all->n++] = (struct claim){pid, m, ring_turn_tie(hash, pid)};
+                all->of_sub_turn[all->n++] =
+                    (struct claim){partition_id, m, ring_turn_tie(hash, partition_id)};
         }
         qsort(all->of_sub_turn, all->n, sizeof(struct claim), by_tie);
         all->turn += all->n == 0;
@@ -134,14 +136,14 @@ static void oracle(const struct cast *c, unsigned bits, int *owners)
     const uint32_t partitions = UINT32_C(1) << bits, weights = cast_weights(c);
     const struct claim *claim;
     uint32_t shares[MEMBERS_MAX] = {0};
-    for (uint32_t pid = 0; pid < partitions; pid++)
-        owners[pid] = -1;
+    for (uint32_t partition_id = 0; partition_id < partitions; partition_id++)
+        owners[partition_id] = -1;
     struct claims all = {.cast = c, .bits = bits};
     for (uint32_t left = partitions; left > 0 && (claim = next_claim(&all)) != NULL;) {
         uint32_t m = claim->member;
-        if (owners[claim->pid] < 0 &&
+        if (owners[claim->partition_id] < 0 &&
             shares[m] < ring_cap(partitions, c->members[m].weight, weights)) {
-            owners[claim->pid] = (int)m;
+            owners[claim->partition_id] = (int)m;
             shares[m]++;
             left--;
         }
@@ -159,8 +161,8 @@ static void assert_oracle(const struct ring *ring, const struct cast *c, unsigne
 {
     static int owners[4096];
     oracle(c, bits, owners);
-    for (uint32_t pid = 0; pid < ring->partitions; pid++) {
-        assert_true(is_named(ring, ring_owner(ring, pid), c, owners[pid]));
+    for (uint32_t partition_id = 0; partition_id < ring->partitions; partition_id++) {
+        assert_true(is_named(ring, ring_owner(ring, partition_id), c, owners[partition_id]));
     }
 }
 
@@ -212,9 +214,9 @@ static void a_member_asks_for_each_partition_once(void **state)
             uint64_t key = dice_throw(&d);
             memset(seen, 0, sizeof seen);
             for (uint32_t turn = 0; turn < UINT32_C(1) << bits; turn++) {
-                uint32_t pid = ring_turn_pid(key, turn, bits);
-                assert_true(pid < UINT32_C(1) << bits);
-                assert_int_equal(seen[pid]++, 0);
+                uint32_t partition_id = ring_turn_partition_id(key, turn, bits);
+                assert_true(partition_id < UINT32_C(1) << bits);
+                assert_int_equal(seen[partition_id]++, 0);
             }
         }
     }
@@ -224,8 +226,8 @@ static void a_member_asks_for_each_partition_once(void **state)
 static uint64_t hash_of(const struct ring *ring)
 {
     uint64_t h = 0;
-    for (uint32_t pid = 0; pid < ring->partitions; pid++) {
-        struct troupe_bytes name = ring_name(ring, ring_owner(ring, pid));
+    for (uint32_t partition_id = 0; partition_id < ring->partitions; partition_id++) {
+        struct troupe_bytes name = ring_name(ring, ring_owner(ring, partition_id));
         h = XXH3_64bits_withSeed(name.data, name.len, h);
     }
     return h;
@@ -264,8 +266,8 @@ static void nobody_is_over_its_cap(void **state)
         uint32_t shares[MEMBERS_MAX] = {0};
         cast_random(&c, &d, 1 + (uint32_t)dice_below(&d, MEMBERS_MAX), round % 3 == 0 ? 100 : 1);
         build(&ring, &c);
-        for (uint32_t pid = 0; pid < ring.partitions; pid++)
-            shares[ring_owner(&ring, pid)]++;
+        for (uint32_t partition_id = 0; partition_id < ring.partitions; partition_id++)
+            shares[ring_owner(&ring, partition_id)]++;
         for (uint32_t i = 0; i < c.n; i++) {
             uint32_t m = ring_find(&ring, c.members[i].name);
             assert_int_equal(ring_share(&ring, m), shares[m]);
@@ -318,8 +320,8 @@ static void owners_in_cast(const struct ring *ring, const struct cast *c, uint16
     uint16_t places[MEMBERS_MAX];
     for (uint32_t i = 0; i < c->n; i++)
         places[ring_find(ring, c->members[i].name)] = (uint16_t)i;
-    for (uint32_t pid = 0; pid < ring->partitions; pid++)
-        owners[pid] = places[ring_owner(ring, pid)];
+    for (uint32_t partition_id = 0; partition_id < ring->partitions; partition_id++)
+        owners[partition_id] = places[ring_owner(ring, partition_id)];
 }
 
 /* Ratios of the partitions moved to the newcomer's share. */
@@ -338,8 +340,8 @@ static struct growth grow(struct cast *c, uint32_t partitions)
         uint32_t moved = 0;
         build(&ring, c);
         owners_in_cast(&ring, c, after);
-        for (uint32_t pid = 0; pid < partitions; pid++)
-            moved += before[pid] != after[pid];
+        for (uint32_t partition_id = 0; partition_id < partitions; partition_id++)
+            moved += before[partition_id] != after[partition_id];
         memcpy(before, after, sizeof after);
         double ratio = (double)moved * cast_weights(c) / partitions / c->members[c->n - 1].weight;
         if (c->n == 1)
@@ -403,8 +405,8 @@ static void a_leave_moves_little(void **state)
         c.n--;
         build(&ring, &c);
         owners_in_cast(&ring, &c, after);
-        for (uint32_t pid = 0; pid < 4096; pid++)
-            moved += before[pid] != after[pid];
+        for (uint32_t partition_id = 0; partition_id < 4096; partition_id++)
+            moved += before[partition_id] != after[partition_id];
         assert_true((uint64_t)moved * weights * 10 <= UINT64_C(4096) * weight * 12);
     }
     ring_close(&ring);

@@ -76,14 +76,14 @@ void node_all_close(struct node_all *h)
         arena_close(&h->calls[i].arena);
 }
 
-void node_all_own(struct node_all *h, uint32_t pid)
+void node_all_own(struct node_all *h, uint32_t partition_id)
 {
     struct ownership *ownership = &h->parts.ownership;
-    store_pid asked;
-    ownership_want(ownership, pid);
+    store_partition_id asked;
+    ownership_want(ownership, partition_id);
     assert_int_equal(ownership_ask(ownership, &asked, 1), 1);
-    assert_int_equal(asked, pid);
-    ownership_win(ownership, pid, 1);
+    assert_int_equal(asked, partition_id);
+    ownership_win(ownership, partition_id, 1);
 }
 
 uint32_t node_all_partition(const struct node_all *h, const char *id)
@@ -121,8 +121,8 @@ void node_all_deliver(struct node_all *h, struct node_all_call *call, uint8_t me
     m->kind = 0;
     m->method = method;
     m->hash = name_hash(call->call.kind, call->call.id);
-    m->pid = name_partition(m->hash, h->parts.self.partition_bits);
-    assert_true(ownership_is_owned(&h->parts.ownership, m->pid));
+    m->partition_id = name_partition(m->hash, h->parts.self.partition_bits);
+    assert_true(ownership_is_owned(&h->parts.ownership, m->partition_id));
     entities_deliver(&h->entities, m);
 }
 

@@ -40,7 +40,7 @@ void node_all_open_serving(struct node_all *h, bool gossip);
 void node_all_close(struct node_all *h);
 
 /* The partition becomes the node's own, at epoch 1. */
-void node_all_own(struct node_all *h, uint32_t pid);
+void node_all_own(struct node_all *h, uint32_t partition_id);
 /* The partition of the note with that id. */
 uint32_t node_all_partition(const struct node_all *h, const char *id);
 

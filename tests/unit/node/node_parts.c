@@ -3,12 +3,12 @@
 
 /* ---- the way up ---- */
 
-static void fenced(void *node, uint32_t pid, bool uncertain)
+static void fenced(void *node, uint32_t partition_id, bool uncertain)
 {
     struct heard *heard = node;
     heard->fenced++;
     heard->uncertain = uncertain;
-    heard->pid = pid;
+    heard->partition_id = partition_id;
 }
 
 static void evicted(void *node)
@@ -48,19 +48,19 @@ static void run_gone(void *node, uint32_t who, uint64_t generation)
     heard->node = who;
 }
 
-static void owner_heard(void *node, uint32_t pid, uint32_t who)
+static void owner_heard(void *node, uint32_t partition_id, uint32_t who)
 {
     struct heard *heard = node;
     heard->owner_heard++;
-    heard->pid = pid;
+    heard->partition_id = partition_id;
     heard->node = who;
 }
 
-static void confirmed(void *node, uint32_t pid)
+static void confirmed(void *node, uint32_t partition_id)
 {
     struct heard *heard = node;
     heard->confirmed++;
-    heard->pid = pid;
+    heard->partition_id = partition_id;
 }
 
 static void claim_unsure(void *node)

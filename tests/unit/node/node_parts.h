@@ -26,7 +26,7 @@ enum { TEST_PARTITIONS = 256, NODE_PARTS_ASKED_MAX = 64 };
 struct heard {
     uint32_t fenced, evicted, failed_over, rechecked, member_gone, run_gone, owner_heard, confirmed,
         claim_unsure, kinds_changed;
-    uint32_t node, pid;
+    uint32_t node, partition_id;
     bool uncertain; /* fenced: what the last save has written */
     int failure;    /* the error code; 0: the node can go on */
     char why[STORE_ERRMSG_BYTES + 256];

@@ -6,12 +6,12 @@
 #include "common/base/invariant.h"
 
 /* The node claims the partition and gets it, at that epoch. */
-static inline void win_partition(struct ownership *ownership, uint32_t pid, uint64_t epoch)
+static inline void win_partition(struct ownership *ownership, uint32_t partition_id, uint64_t epoch)
 {
     uint32_t asked;
-    ownership_want(ownership, pid);
-    INVARIANT(ownership_ask(ownership, &asked, 1) == 1 && asked == pid);
-    ownership_win(ownership, pid, epoch);
+    ownership_want(ownership, partition_id);
+    INVARIANT(ownership_ask(ownership, &asked, 1) == 1 && asked == partition_id);
+    ownership_win(ownership, partition_id, epoch);
 }
 
 #endif

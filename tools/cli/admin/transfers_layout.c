@@ -252,8 +252,8 @@ static struct plan_line *make_plan(const struct transfers_view *v, const Troupe_
     uint32_t *counts = calloc(side * side, sizeof *counts);
     struct plan_line *lines = calloc(side * side, sizeof *lines);
     *n = 0;
-    for (size_t pid = 0; counts != NULL && pid < r->n_owner; pid++)
-        counts[r->owner[pid] * side + r->proposed[pid]]++;
+    for (size_t partition_id = 0; counts != NULL && partition_id < r->n_owner; partition_id++)
+        counts[r->owner[partition_id] * side + r->proposed[partition_id]]++;
     for (size_t i = 0; counts != NULL && lines != NULL && i < side * side; i++) {
         size_t from = i / side, to = i % side;
         if (counts[i] == 0 || from == to || to == 0)

@@ -122,18 +122,18 @@ static void compare_nodes(struct review *c)
 
 /* ---- the store by itself ---- */
 
-static const Troupe__Rpc__OwnerNode *row_of(const Troupe__Rpc__Owners *store, size_t pid)
+static const Troupe__Rpc__OwnerNode *row_of(const Troupe__Rpc__Owners *store, size_t partition_id)
 {
-    uint32_t owner = store->owner[pid];
+    uint32_t owner = store->owner[partition_id];
     return owner == 0 ? NULL : store->nodes[owner - 1];
 }
 
 /* Whether its owner is a run that can have it. */
-static bool stands(const Troupe__Rpc__Owners *store, size_t pid)
+static bool stands(const Troupe__Rpc__Owners *store, size_t partition_id)
 {
-    const Troupe__Rpc__OwnerNode *row = row_of(store, pid);
+    const Troupe__Rpc__OwnerNode *row = row_of(store, partition_id);
     return row != NULL && strcmp(row->state, "active") == 0 &&
-           row->generation == store->generation[pid];
+           row->generation == store->generation[partition_id];
 }
 
 /* Returns whether the node was not asked because another node considers it dead. */
@@ -164,18 +164,19 @@ static void find_dead_with_lease(struct review *c)
 static void judge_store(struct review *c)
 {
     const Troupe__Rpc__Owners *s = c->store;
-    for (size_t pid = 0; pid < s->n_owner; pid++) {
-        const Troupe__Rpc__OwnerNode *row = row_of(s, pid);
+    for (size_t partition_id = 0; partition_id < s->n_owner; partition_id++) {
+        const Troupe__Rpc__OwnerNode *row = row_of(s, partition_id);
         if (row == NULL)
-            find(c, FINDING_UNOWNED, (uint32_t)pid, "", "partition %zu: it has no owner", pid);
+            find(c, FINDING_UNOWNED, (uint32_t)partition_id, "", "partition %zu: it has no owner",
+                 partition_id);
         else if (strcmp(row->state, "active") != 0)
-            find(c, FINDING_DEAD, (uint32_t)pid, row->name,
-                 "partition %zu: its owner %.80s is %.20s, and no node has taken over", pid,
-                 row->name, row->state);
-        else if (!stands(s, pid))
-            find(c, FINDING_DEAD, (uint32_t)pid, row->name,
+            find(c, FINDING_DEAD, (uint32_t)partition_id, row->name,
+                 "partition %zu: its owner %.80s is %.20s, and no node has taken over",
+                 partition_id, row->name, row->state);
+        else if (!stands(s, partition_id))
+            find(c, FINDING_DEAD, (uint32_t)partition_id, row->name,
                  "partition %zu: its owner is an earlier run of %.80s, which has not reclaimed it",
-                 pid, row->name);
+                 partition_id, row->name);
     }
     for (size_t i = 0; i < s->n_nodes; i++)
         if (s->nodes[i]->expired && strcmp(s->nodes[i]->state, "active") == 0)
@@ -185,17 +186,18 @@ static void judge_store(struct review *c)
 
 /* ---- the nodes against the store ---- */
 
-static void compare_view(struct review *c, const struct compare_node *n, size_t pid)
+static void compare_view(struct review *c, const struct compare_node *n, size_t partition_id)
 {
     const Troupe__Rpc__Owners *s = c->store;
-    const char *owner = row_of(s, pid)->name;
-    uint32_t at = n->ring->owner[pid];
+    const char *owner = row_of(s, partition_id)->name;
+    uint32_t at = n->ring->owner[partition_id];
     const char *believed = at == 0 ? "none" : n->ring->nodes[at - 1];
-    if (at != 0 && strcmp(owner, believed) == 0 && s->epoch[pid] == n->ring->epoch[pid])
+    if (at != 0 && strcmp(owner, believed) == 0 &&
+        s->epoch[partition_id] == n->ring->epoch[partition_id])
         return;
-    find(c, FINDING_VIEW, (uint32_t)pid, n->name,
-         "partition %zu: the store has %.80s@%" PRIu64 ", %.80s has %.80s@%" PRIu64, pid, owner,
-         s->epoch[pid], n->name, believed, n->ring->epoch[pid]);
+    find(c, FINDING_VIEW, (uint32_t)partition_id, n->name,
+         "partition %zu: the store has %.80s@%" PRIu64 ", %.80s has %.80s@%" PRIu64, partition_id,
+         owner, s->epoch[partition_id], n->name, believed, n->ring->epoch[partition_id]);
 }
 
 static void compare_views(struct review *c)
@@ -208,10 +210,10 @@ static void compare_views(struct review *c)
                  "%.80s has %zu partitions, the store %zu: they belong to different clusters",
                  n->name, n->ring->n_owner, s->n_owner);
     }
-    for (size_t pid = 0; pid < s->n_owner; pid++) {
-        for (size_t i = 0; i < c->nodes_n && stands(s, pid); i++)
+    for (size_t partition_id = 0; partition_id < s->n_owner; partition_id++) {
+        for (size_t i = 0; i < c->nodes_n && stands(s, partition_id); i++)
             if (has_view(&c->nodes[i]) && c->nodes[i].ring->n_owner == s->n_owner)
-                compare_view(c, &c->nodes[i], pid);
+                compare_view(c, &c->nodes[i], partition_id);
     }
 }
 

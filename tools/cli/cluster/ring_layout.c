@@ -25,15 +25,17 @@ static bool is_gone(const Troupe__Rpc__Members *members, const char *name)
 struct ring_counts ring_count(const Troupe__Rpc__Ring *r, const Troupe__Rpc__Members *members)
 {
     struct ring_counts counts = {0};
-    for (size_t pid = 0; pid < r->n_owner; pid++) {
-        counts.unowned += r->owner[pid] == 0;
-        counts.moving += r->owner[pid] != 0 && r->owner[pid] != r->proposed[pid];
+    for (size_t partition_id = 0; partition_id < r->n_owner; partition_id++) {
+        counts.unowned += r->owner[partition_id] == 0;
+        counts.moving +=
+            r->owner[partition_id] != 0 && r->owner[partition_id] != r->proposed[partition_id];
     }
     for (size_t i = 0; i < r->n_nodes; i++) {
         bool gone = is_gone(members, r->nodes[i]);
-        for (size_t pid = 0; gone && pid < r->n_owner; pid++) {
-            counts.unowned += r->owner[pid] == i + 1;
-            counts.moving -= r->owner[pid] == i + 1 && r->owner[pid] != r->proposed[pid];
+        for (size_t partition_id = 0; gone && partition_id < r->n_owner; partition_id++) {
+            counts.unowned += r->owner[partition_id] == i + 1;
+            counts.moving -= r->owner[partition_id] == i + 1 &&
+                             r->owner[partition_id] != r->proposed[partition_id];
         }
     }
     return counts;
@@ -63,12 +65,12 @@ static void tally(const Troupe__Rpc__Ring *r, struct node_counts *all)
 {
     for (uint32_t i = 0; i <= r->n_nodes; i++)
         all[i] = (struct node_counts){.node = i, .name = name_of(r, i)};
-    for (size_t pid = 0; pid < r->n_owner; pid++) {
-        bool moves = r->owner[pid] != r->proposed[pid];
-        all[r->owner[pid]].owned++;
-        all[r->proposed[pid]].proposed++;
-        all[r->owner[pid]].give += moves;
-        all[r->proposed[pid]].get += moves;
+    for (size_t partition_id = 0; partition_id < r->n_owner; partition_id++) {
+        bool moves = r->owner[partition_id] != r->proposed[partition_id];
+        all[r->owner[partition_id]].owned++;
+        all[r->proposed[partition_id]].proposed++;
+        all[r->owner[partition_id]].give += moves;
+        all[r->proposed[partition_id]].get += moves;
     }
 }
 
@@ -141,16 +143,16 @@ static void print_partitions(FILE *out, const Troupe__Rpc__Members *members,
     };
     struct table table;
     table_init(&table, columns, sizeof columns / sizeof columns[0]);
-    for (size_t pid = 0; pid < r->n_owner; pid++) {
-        table_cell(&table, "%zu", pid);
-        table_cell(&table, "%s", name_of(r, r->owner[pid]));
-        table_cell(&table, "%" PRIu64, r->epoch[pid]);
-        table_cell(&table, "%s", name_of(r, r->proposed[pid]));
+    for (size_t partition_id = 0; partition_id < r->n_owner; partition_id++) {
+        table_cell(&table, "%zu", partition_id);
+        table_cell(&table, "%s", name_of(r, r->owner[partition_id]));
+        table_cell(&table, "%" PRIu64, r->epoch[partition_id]);
+        table_cell(&table, "%s", name_of(r, r->proposed[partition_id]));
         table_cell(&table, "%s",
-                   r->owner[pid] == 0                            ? "unowned"
-                   : is_gone(members, name_of(r, r->owner[pid])) ? "its owner is gone"
-                   : r->owner[pid] != r->proposed[pid]           ? "moving"
-                                                                 : "");
+                   r->owner[partition_id] == 0                            ? "unowned"
+                   : is_gone(members, name_of(r, r->owner[partition_id])) ? "its owner is gone"
+                   : r->owner[partition_id] != r->proposed[partition_id]  ? "moving"
+                                                                          : "");
     }
     putc('\n', out);
     table_print(&table, out);
@@ -197,11 +199,12 @@ static json_t *nodes_json(const Troupe__Rpc__Ring *r, const Troupe__Rpc__Members
 static json_t *partitions_json(const Troupe__Rpc__Ring *r)
 {
     json_t *list = json_array();
-    for (size_t pid = 0; pid < r->n_owner; pid++)
-        json_array_append_new(list, json_pack("{s:i, s:o, s:o, s:o}", "partition", (int)pid,
-                                              "owner", name_json(r, r->owner[pid]), "epoch",
-                                              u64_json(r->epoch[pid]), "proposed",
-                                              name_json(r, r->proposed[pid])));
+    for (size_t partition_id = 0; partition_id < r->n_owner; partition_id++)
+        json_array_append_new(list,
+                              json_pack("{s:i, s:o, s:o, s:o}", "partition", (int)partition_id,
+                                        "owner", name_json(r, r->owner[partition_id]), "epoch",
+                                        u64_json(r->epoch[partition_id]), "proposed",
+                                        name_json(r, r->proposed[partition_id])));
     return list;
 }
 

@@ -36,8 +36,8 @@ bool view_ring_is_sound(const Troupe__Rpc__Ring *r)
     size_t n = r->n_owner;
     if (r->n_epoch != n || r->n_proposed != n)
         return false;
-    for (size_t pid = 0; pid < n; pid++)
-        if (r->owner[pid] > r->n_nodes || r->proposed[pid] > r->n_nodes)
+    for (size_t partition_id = 0; partition_id < n; partition_id++)
+        if (r->owner[partition_id] > r->n_nodes || r->proposed[partition_id] > r->n_nodes)
             return false;
     return true;
 }
@@ -46,8 +46,8 @@ static bool owners_are_sound(const Troupe__Rpc__Owners *o)
 {
     if (o->n_epoch != o->n_owner || o->n_generation != o->n_owner)
         return false;
-    for (size_t pid = 0; pid < o->n_owner; pid++)
-        if (o->owner[pid] > o->n_nodes)
+    for (size_t partition_id = 0; partition_id < o->n_owner; partition_id++)
+        if (o->owner[partition_id] > o->n_nodes)
             return false;
     return true;
 }

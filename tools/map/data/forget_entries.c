@@ -363,21 +363,23 @@ static bool search_slice(struct search *s, uint32_t from, uint32_t to)
     struct map_session *session = &s->f->session;
     struct db *db = &session->db;
     const char *first = db_printf(db, "%u", from), *end = db_printf(db, "%u", to);
-    const char *pid = "-1", *number = "0", *key = "", *kind = "", *id = "";
+    const char *partition_id = "-1", *number = "0", *key = "", *kind = "", *id = "";
     for (size_t n = PAGE_ROWS; n == PAGE_ROWS;) {
         struct db_rows rows;
         if (now_ms() >= s->until_ms)
             return db_fail(db, "the search did not finish in time; raise --timeout");
         const char *cluster = session->cluster_id;
         if (!(s->source == FORGET_IN_ENTRY
-                  ? db_query(db, s->sql, DB_PARAMS(cluster, first, end, pid, number, key), &rows)
-                  : db_query(db, s->sql, DB_PARAMS(cluster, first, end, pid, number, key, kind, id),
+                  ? db_query(db, s->sql, DB_PARAMS(cluster, first, end, partition_id, number, key),
+                             &rows)
+                  : db_query(db, s->sql,
+                             DB_PARAMS(cluster, first, end, partition_id, number, key, kind, id),
                              &rows)))
             return false;
         for (n = 0; n < rows.n; n++)
             take_row(s, &rows, n);
         if (n == PAGE_ROWS) {
-            first = pid = db_printf(db, "%s", db_cell(&rows, n - 1, PID));
+            first = partition_id = db_printf(db, "%s", db_cell(&rows, n - 1, PID));
             number = db_printf(db, "%s", db_cell(&rows, n - 1, NUMBER));
             key = db_printf(db, "%s", db_cell(&rows, n - 1, KEY));
             kind = db_printf(db, "%s", db_cell(&rows, n - 1, KIND));

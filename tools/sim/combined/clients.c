@@ -168,7 +168,7 @@ static uint32_t draw_node(const struct member_client *c)
     if (c->node != NODES_MAX)
         return c->node;
     return world_chance(w, 200) ? (uint32_t)dice_below(&w->dice, w->nodes_n - 1)
-                                : w->owners[c->order->member->key.pid].node;
+                                : w->owners[c->order->member->key.partition_id].node;
 }
 
 /* Once the faults have ended, a client with a request ID no longer gives up. */
@@ -208,7 +208,7 @@ static void begin(struct member_client *c, struct order *o, bool lists, bool has
     o->is_listed = lists;
     c->ack = clients_draw_ack(w);
     if (has_id) { /* the nodes' clocks differ, so the client has an ID for each of them */
-        uint32_t owner = w->owners[o->member->key.pid].node;
+        uint32_t owner = w->owners[o->member->key.partition_id].node;
         c->id = FIRST_CLIENT_ID + c->number * NODES_MAX + owner;
         c->sequence = node_time(&w->nodes[owner]).wall_ms << RPC_SEQUENCE_COUNTER_BITS |
                       o->number % RPC_KEY_COUNTER;

@@ -57,7 +57,7 @@ void combined__add_member(struct world *w, uint32_t slot)
     snprintf(m->id, sizeof m->id, "m%u", all->next_id++);
     m->key.kind = troupe_bytes_of(member_kind.name);
     m->key.id = troupe_bytes_of(m->id);
-    m->key.pid = name_partition(name_hash(m->key.kind, m->key.id), PARTITION_BITS);
+    m->key.partition_id = name_partition(name_hash(m->key.kind, m->key.id), PARTITION_BITS);
     all->members = all->active[slot] = m;
 }
 

@@ -15,11 +15,13 @@ static void put(uint32_t entries[MEMBER_KEYS], struct troupe_bytes key, struct t
     entries[i] = value.len == 0 ? 0 : (uint32_t)sim_json_number(value);
 }
 
-static void read_table(struct world *w, uint32_t pid, const struct section_collection *c,
+static void read_table(struct world *w, uint32_t partition_id, const struct section_collection *c,
                        uint32_t entries[MEMBER_KEYS])
 {
-    struct store_range range = {
-        .pid = pid, .number = c->number, .limit = MEMBER_KEYS, .bytes_max = ENTRIES_READ_BYTES_MAX};
+    struct store_range range = {.partition_id = partition_id,
+                                .number = c->number,
+                                .limit = MEMBER_KEYS,
+                                .bytes_max = ENTRIES_READ_BYTES_MAX};
     struct store_request read = {.op = STORE_ENTRIES, .arena = &w->combined->scratch};
     struct section_change change;
     read.u.entries = (struct store_entries){&range, 1};
@@ -39,7 +41,7 @@ void combined__check_stored_entries(struct world *w, const struct member *m,
     size_t n = section_of_row(row->envelope, &section) ? section.n : 0;
     for (const struct section_collection *c = section.all; c < section.all + n; c++) {
         if (!collection_is_system(c->name, c->hidden))
-            read_table(w, m->key.pid, c, entries);
+            read_table(w, m->key.partition_id, c, entries);
     }
     for (uint32_t i = 0; i < MEMBER_KEYS; i++) {
         if (entries[i] != state->entries[i])

@@ -18,7 +18,7 @@ static void burst(struct world *w, void *unused)
 static void end_owner(struct world *w, void *unused)
 {
     const struct member *m = w->combined->active[dice_below(&w->dice, MEMBERS_ACTIVE)];
-    struct node *n = &w->nodes[w->owners[m->key.pid].node];
+    struct node *n = &w->nodes[w->owners[m->key.partition_id].node];
     uint64_t how = dice_below(&w->dice, 3);
     (void)unused;
     if (w->quiet || n->run == NULL || node_is_paused(n))

@@ -38,7 +38,7 @@ void member_put_fields(struct json_text *t, const struct script_call *c)
 
 static struct store_range read_newest(struct world *w, const struct member *m, uint64_t number)
 {
-    struct store_range range = {.pid = m->key.pid,
+    struct store_range range = {.partition_id = m->key.partition_id,
                                 .number = number,
                                 .reverse = true,
                                 .limit = w->combined->history_changes,

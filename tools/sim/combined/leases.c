@@ -27,16 +27,16 @@ static uint64_t later(uint64_t a_ns, uint64_t b_ns)
 
 static const struct run *owner_of(const struct world *w, const struct member *m)
 {
-    return w->nodes[w->owners[m->key.pid].node].run;
+    return w->nodes[w->owners[m->key.partition_id].node].run;
 }
 
 /* Returns the number of the run that serves the member, or 0. */
 static uint64_t serving_run(const struct world *w, const struct member *m)
 {
-    const struct owner *owner = &w->owners[m->key.pid];
+    const struct owner *owner = &w->owners[m->key.partition_id];
     const struct run *run = owner_of(w, m);
     bool serves = run != NULL && run->number == owner->run_number && !run->ended &&
-                  run->fx.phase == RUNTIME_SERVING && peek_owns(run->rt, m->key.pid);
+                  run->fx.phase == RUNTIME_SERVING && peek_owns(run->rt, m->key.partition_id);
     return serves ? run->number : 0;
 }
 

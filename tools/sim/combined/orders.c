@@ -20,7 +20,7 @@ static struct order *add_order(struct world *w, struct member *m, uint32_t user)
                         .user = user,
                         .drawn_ns = w->now_ns,
                         .timeline = failover_is_shaking(w) ? UINT64_MAX : w->timeline,
-                        .claims_n = w->owners[m->key.pid].claims_n};
+                        .claims_n = w->owners[m->key.partition_id].claims_n};
     o->number = combined__register(&w->combined->orders, o);
     m->orders = o;
     return o;

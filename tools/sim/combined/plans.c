@@ -67,7 +67,7 @@ static void check_sends(struct world *w, struct member *m, const struct plans *p
 void combined__check_stored_plans(struct world *w, struct member *m, const struct store_row *row)
 {
     struct plans *p;
-    if (disk_read_plans(w, m->key.pid, row, &p) != 0) {
+    if (disk_read_plans(w, m->key.partition_id, row, &p) != 0) {
         world_fail(w, "member/%s: the stored plans do not match their row", m->id);
         return;
     }

@@ -61,7 +61,8 @@ static bool excuses_loss(struct world *w, const struct order *o)
     if (combined__excuses(w, o, EXCUSE_COMMITS))
         return true;
     return !order_is_durable(o) &&
-           (excuse_if(w, EXCUSE_TAKEOVER, w->owners[o->member->key.pid].claims_n != o->claims_n) ||
+           (excuse_if(w, EXCUSE_TAKEOVER,
+                      w->owners[o->member->key.partition_id].claims_n != o->claims_n) ||
             excuse_if(w, EXCUSE_CLONE, w->lease_stolen));
 }
 
@@ -111,7 +112,7 @@ static void drop_parked(struct world *w)
                                     troupe_bytes_of("\x10\x01\x20\x01")}; /* messages, drop */
         struct rpc_request rpc = {.calls = &call, .calls_n = 1, .timeout_ms = LOOK_MS};
         if (m->has_parked_relay)
-            ports_ask(w, w->owners[m->key.pid].node, &rpc, ports_ignore, NULL, 0);
+            ports_ask(w, w->owners[m->key.partition_id].node, &rpc, ports_ignore, NULL, 0);
     }
 }
 

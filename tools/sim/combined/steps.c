@@ -168,7 +168,7 @@ void combined__check_entry(struct world *w, const char *id, uint32_t expected,
 static void note_clocks(const struct world *w, const struct step *step)
 {
     struct order *o = step->order;
-    const struct owner *owner = &w->owners[o->member->key.pid];
+    const struct owner *owner = &w->owners[o->member->key.partition_id];
     if (o->parent == NULL || o->via != EFFECT_REMINDER)
         return;
     for (const struct step *s = step->earlier; s != NULL; s = s->earlier)
@@ -208,7 +208,7 @@ void combined__check_once(struct world *w, struct step *step, const struct scrip
     const struct order *o = step->order;
     if (!w->no_faults || o->parent != NULL || o->transaction != NULL || step->refuses ||
         !order_has(o, EFFECT_STATE) || o->member->deletion != NULL ||
-        w->owners[o->member->key.pid].claims_n != o->claims_n)
+        w->owners[o->member->key.partition_id].claims_n != o->claims_n)
         return;
     step->is_final = c->index > 0 && !c->near_batch;
     w->stats.combined.single_runs += step->is_final;

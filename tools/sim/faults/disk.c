@@ -119,7 +119,7 @@ bool disk_is_written(const struct store_request *r, const struct store_row *row)
         return r->u.transact.groups[row->group].outcome == STORE_GROUP_WRITTEN;
     bool written = !row->gap && row->locked_by == NULL && r->u.save.skipped == 0;
     for (size_t i = 0; i < r->u.save.fenced_n; i++)
-        written &= r->u.save.fenced[i] != row->key.pid;
+        written &= r->u.save.fenced[i] != row->key.partition_id;
     return written;
 }
 
@@ -189,8 +189,9 @@ static void copy_transact(struct arena *a, struct store_transact *t)
 static void copy_built(struct arena *a, struct store_index_built *built)
 {
     built->name = copy_text(a, built->name);
-    built->pids = copy_array(a, built->pids, built->pids_n * sizeof *built->pids);
-    built->epochs = copy_array(a, built->epochs, built->pids_n * sizeof *built->epochs);
+    built->partition_ids =
+        copy_array(a, built->partition_ids, built->partition_ids_n * sizeof *built->partition_ids);
+    built->epochs = copy_array(a, built->epochs, built->partition_ids_n * sizeof *built->epochs);
 }
 
 void disk_copy_request(struct arena *a, struct store_request *to, const struct store_request *from)
@@ -241,8 +242,9 @@ void disk_copy_request(struct arena *a, struct store_request *to, const struct s
         break;
     case STORE_CLAIM:
         to->u.claim.name = copy_text(a, from->u.claim.name);
-        to->u.claim.pids =
-            copy_array(a, from->u.claim.pids, from->u.claim.pids_n * sizeof(store_pid));
+        to->u.claim.partition_ids =
+            copy_array(a, from->u.claim.partition_ids,
+                       from->u.claim.partition_ids_n * sizeof(store_partition_id));
         break;
     case STORE_EVICT:
         to->u.evict.name = copy_text(a, from->u.evict.name);
@@ -354,7 +356,8 @@ static void landed(struct flight *f)
 
 static bool awaits_claim(const struct flight *f)
 {
-    return f->awaited != NULL && f->w->owners[f->awaited->key.pid].epoch == f->awaited->epoch &&
+    return f->awaited != NULL &&
+           f->w->owners[f->awaited->key.partition_id].epoch == f->awaited->epoch &&
            f->w->now_ns < f->sent_ns + ZOMBIE_MS_MAX * WORLD_MS;
 }
 

@@ -18,7 +18,8 @@ bool disk_load(struct world *w, const struct store_key *key, struct arena *a,
 struct plans;
 /* Reads the plans of a stored row, with their entries; NULL if it has none. The caller frees them.
  * Returns 0, or an error if a node could not load them. */
-int disk_read_plans(struct world *w, uint32_t pid, const struct store_row *row, struct plans **p);
+int disk_read_plans(struct world *w, uint32_t partition_id, const struct store_row *row,
+                    struct plans **p);
 /* Returns the rows of a SAVE or TRANSACT. Other requests have none. */
 struct store_row *disk_rows(const struct store_request *request, size_t *rows_n);
 /* Returns whether a successful answer says that this row of the request is written. */

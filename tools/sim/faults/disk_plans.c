@@ -5,14 +5,14 @@
 #include "tools/sim/faults/disk.h"
 
 /* Returns 0 or an error. */
-static int merge(struct world *w, uint32_t pid, struct page *page, const struct collection *c,
-                 struct arena *arena, struct page_result *result)
+static int merge(struct world *w, uint32_t partition_id, struct page *page,
+                 const struct collection *c, struct arena *arena, struct page_result *result)
 {
     int rc;
     while ((rc = page_merge(page, c, arena, result)) == TROUPE_EBUSY) {
         struct store_range range = page_wanted(page, c);
         struct store_request read = {.op = STORE_ENTRIES, .arena = arena};
-        range.pid = pid;
+        range.partition_id = partition_id;
         read.u.entries = (struct store_entries){&range, 1};
         disk_run(w, &read);
         INVARIANT(read.error == 0);
@@ -22,7 +22,8 @@ static int merge(struct world *w, uint32_t pid, struct page *page, const struct 
     return rc;
 }
 
-static int read_entries(struct world *w, uint32_t pid, const struct collection *c, struct plans *p)
+static int read_entries(struct world *w, uint32_t partition_id, const struct collection *c,
+                        struct plans *p)
 {
     uint8_t from[SYSTEM_KEY_BYTES_MAX + 1];
     size_t from_len = 0;
@@ -33,7 +34,7 @@ static int read_entries(struct world *w, uint32_t pid, const struct collection *
         struct page_result result = {0};
         arena_init(&arena, 0, 0);
         page_init(&page, troupe_bytes(from, from_len), ENTRY_KEYS_END, ENTRIES_READ_MAX, false);
-        rc = merge(w, pid, &page, c, &arena, &result);
+        rc = merge(w, partition_id, &page, c, &arena, &result);
         for (size_t i = 0; rc == 0 && i < result.n; i++) {
             const struct troupe_entry *entry = &result.entries[i];
             if ((rc = plans_read_entry(p, entry->key, entry->value)) != 0)
@@ -49,7 +50,8 @@ static int read_entries(struct world *w, uint32_t pid, const struct collection *
     return rc != 0 ? rc : plans_finish_reading(p);
 }
 
-int disk_read_plans(struct world *w, uint32_t pid, const struct store_row *row, struct plans **p)
+int disk_read_plans(struct world *w, uint32_t partition_id, const struct store_row *row,
+                    struct plans **p)
 {
     struct section section;
     struct collections set;
@@ -60,7 +62,7 @@ int disk_read_plans(struct world *w, uint32_t pid, const struct store_row *row, 
     rc = section_of_row(row->envelope, &section) ? collections_load(&set, &section, 0)
                                                  : TROUPE_EMALFORMED;
     if (rc == 0)
-        rc = read_entries(w, pid,
+        rc = read_entries(w, partition_id,
                           collections_find(&set, troupe_bytes_of(planning__owner.name), true), *p);
     collections_close(&set);
     if (rc != 0) {

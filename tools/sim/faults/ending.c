@@ -29,9 +29,9 @@ enum {
 
 static void seen(struct world *w, struct known *e, const struct rpc_result *result)
 {
-    const struct run *run = w->nodes[w->owners[e->pid].node].run;
+    const struct run *run = w->nodes[w->owners[e->partition_id].node].run;
     const struct store_key key = {
-        .pid = e->pid, .kind = troupe_bytes_of(e->kind->name), .id = e->id};
+        .partition_id = e->partition_id, .kind = troupe_bytes_of(e->kind->name), .id = e->id};
     switch ((enum troupe_status)result->status) {
     case TROUPE_OK:
     case TROUPE_NOT_FOUND:
@@ -76,7 +76,7 @@ static size_t ask(struct world *w)
         struct rpc_call call = {
             .kind = troupe_bytes_of(e->kind->name), .id = e->id, .method = troupe_bytes_of("$get")};
         struct rpc_request rpc = {.calls = &call, .calls_n = 1, .timeout_ms = ASK_MS};
-        ports_ask(w, w->owners[e->pid].node, &rpc, answered, e, 0);
+        ports_ask(w, w->owners[e->partition_id].node, &rpc, answered, e, 0);
         n++;
     }
     return n;
@@ -131,11 +131,11 @@ static bool is_anything_due(struct world *w)
     arena_init(&arena, 0, 0);
     for (const struct known *e = w->callers->known.first; e != NULL && !due; e = e->next) {
         const struct store_key key = {
-            .pid = e->pid, .kind = troupe_bytes_of(e->kind->name), .id = e->id};
+            .partition_id = e->partition_id, .kind = troupe_bytes_of(e->kind->name), .id = e->id};
         struct store_row row;
         struct plans *plans = NULL;
-        if (disk_load(w, &key, &arena, &row) && disk_read_plans(w, key.pid, &row, &plans) == 0 &&
-            plans != NULL)
+        if (disk_load(w, &key, &arena, &row) &&
+            disk_read_plans(w, key.partition_id, &row, &plans) == 0 && plans != NULL)
             due = is_due(plans);
         plans_free(plans);
         arena_reset(&arena);

@@ -52,8 +52,8 @@ void failover_open(struct world *w)
     arena_init(&w->standby->arena, 4 << 10, 0);
     for (uint32_t i = 0; i < VENUES_N; i++) {
         char id[2] = {(char)('0' + i), '\0'};
-        w->venues[i].pid = name_partition(name_hash(troupe_bytes_of("venue"), troupe_bytes_of(id)),
-                                          PARTITION_BITS);
+        w->venues[i].partition_id = name_partition(
+            name_hash(troupe_bytes_of("venue"), troupe_bytes_of(id)), PARTITION_BITS);
     }
 }
 
@@ -139,7 +139,7 @@ static void put_side(struct standby *s, const char *kind, const char *id, struct
     snprintf(side->id, sizeof side->id, "%s", id);
     side->key.kind = troupe_bytes_of(kind);
     side->key.id = troupe_bytes_of(side->id);
-    side->key.pid = watch->pid;
+    side->key.partition_id = watch->partition_id;
     side->watch = watch;
 }
 
@@ -228,19 +228,19 @@ void failover_begins(struct world *w)
     }
     for (size_t i = 0; i < s->sides_n; i++)
         s->sides[i].found = disk_load(w, &s->sides[i].key, &s->arena, &s->sides[i].row);
-    for (uint32_t pid = 0; pid < PARTITIONS; pid++) {
-        const struct run *run = find_run(w, w->owners[pid].run_number);
-        s->had_lease[pid] = run != NULL && !run->dead && !run->ended;
+    for (uint32_t partition_id = 0; partition_id < PARTITIONS; partition_id++) {
+        const struct run *run = find_run(w, w->owners[partition_id].run_number);
+        s->had_lease[partition_id] = run != NULL && !run->dead && !run->ended;
     }
 }
 
 /* Who owns it by the copy. The run that did until now may know nothing of that. */
-static void owner_goes_back(struct world *w, uint32_t pid)
+static void owner_goes_back(struct world *w, uint32_t partition_id)
 {
-    struct owner *o = &w->owners[pid];
-    const struct owner *kept = &w->standby->owners[pid];
+    struct owner *o = &w->owners[partition_id];
+    const struct owner *kept = &w->standby->owners[partition_id];
     bool other = o->run_number != kept->run_number;
-    if ((other || o->generation != kept->generation) && w->standby->had_lease[pid]) {
+    if ((other || o->generation != kept->generation) && w->standby->had_lease[partition_id]) {
         o->displaced = o->run_number;
         o->displaced_until_ns = w->outage_until_ns + LEASE_MS * WORLD_MS;
         o->undone = !other || !is_active(w, kept->run_number);
@@ -322,8 +322,8 @@ static void row_goes_back(struct world *w, const struct side *side, const struct
 static void owner_comes_back(struct world *w, const struct side *side, bool found,
                              const struct store_row *now)
 {
-    const struct owner *last = &w->owners[side->key.pid];
-    const struct owner *kept = &w->standby->owners[side->key.pid];
+    const struct owner *last = &w->owners[side->key.partition_id];
+    const struct owner *kept = &w->standby->owners[side->key.partition_id];
     const struct run *run = find_run(w, kept->run_number);
     if (run == NULL || kept->run_number == last->run_number || !is_active(w, kept->run_number))
         return;
@@ -349,8 +349,8 @@ void failover_ends(struct world *w)
         row_goes_back(w, &s->sides[i], &now, found);
         owner_comes_back(w, &s->sides[i], found, &now);
     }
-    for (uint32_t pid = 0; pid < PARTITIONS; pid++)
-        owner_goes_back(w, pid);
+    for (uint32_t partition_id = 0; partition_id < PARTITIONS; partition_id++)
+        owner_goes_back(w, partition_id);
     arena_close(&a);
     w->timeline = 2 + w->stats.failovers + w->stats.synchronous_failovers;
     w->strays_until_ns = w->outage_until_ns + LEASE_MS * WORLD_MS;
@@ -394,18 +394,18 @@ static void stray_saved(struct world *w, const struct store_row *row)
 
 /* Somebody has claimed it there, or evicted its owner: who is told so before it hears of the
  * failover lets go of what it has in memory. */
-static void stray_fenced(struct world *w, const struct run *run, uint32_t pid)
+static void stray_fenced(struct world *w, const struct run *run, uint32_t partition_id)
 {
-    struct owner *o = &w->owners[pid];
+    struct owner *o = &w->owners[partition_id];
     o->claims_ns[o->claims_n++ % CLAIMS_KEPT] = w->now_ns;
-    failover_fenced(w, run, pid);
+    failover_fenced(w, run, partition_id);
 }
 
 /* What its last owner had in memory alone, the one who claims it there does not have. */
 static void stray_claimed(struct world *w, const struct run *run, const struct store_claim *claim)
 {
     for (size_t i = 0; i < claim->claimed_n; i++) {
-        struct owner *o = &w->owners[claim->claimed[i].pid];
+        struct owner *o = &w->owners[claim->claimed[i].partition_id];
         o->stray = run->number;
         if (claim->claimed[i].epoch != claim->claimed[i].epoch_prev)
             o->claims_ns[o->claims_n++ % CLAIMS_KEPT] = w->now_ns;
@@ -418,8 +418,8 @@ static void stray_moved(struct world *w, const struct run *from, const struct st
     while (to != NULL && (to->there != t->to_generation || strcmp(to->node->name, t->to) != 0))
         to = to->next;
     for (size_t i = 0; i < t->moved_n; i++) {
-        uint32_t pid = t->moved[i].pid;
-        struct owner *o = &w->owners[pid];
+        uint32_t partition_id = t->moved[i].partition_id;
+        struct owner *o = &w->owners[partition_id];
         o->stray = to == NULL ? 0 : to->number;
         /* A batch of the giver may still hold answers from the partition. */
         o->before[o->before_n % OWNERS_BEFORE].run_number = from->number;
@@ -443,7 +443,7 @@ void failover_stray(struct world *w, struct run *run, const struct store_request
         for (size_t i = 0; i < r->u.transact.groups_n; i++) {
             const struct store_row *row = judge_own_fenced_row(&r->u.transact, i);
             if (row != NULL)
-                stray_fenced(w, run, row->key.pid);
+                stray_fenced(w, run, row->key.partition_id);
         }
         break;
     case STORE_LOAD:
@@ -480,7 +480,7 @@ void failover_saved(struct world *w, const struct run *run, const struct store_k
         return;
     /* A late save or a recovered record also continues the branch of a restored owner. Once the
      * partition has moved on, such a row is only a fenced duplicate. */
-    const struct owner *o = &w->owners[key->pid];
+    const struct owner *o = &w->owners[key->partition_id];
     if (now->epoch == o->restored.epoch && o->epoch == o->restored.epoch &&
         (rescue || !has_in_memory(run, key)))
         forget_others(key_of(w, watch), o->restored.run_number, o->restored.since_ns);
@@ -495,9 +495,9 @@ void failover_saved(struct world *w, const struct run *run, const struct store_k
     failover_forget(watch);
 }
 
-void failover_fenced(struct world *w, const struct run *run, uint32_t pid)
+void failover_fenced(struct world *w, const struct run *run, uint32_t partition_id)
 {
-    struct owner *o = &w->owners[pid];
+    struct owner *o = &w->owners[partition_id];
     if (run->timeline >= w->timeline)
         return;
     o->waiter = o->waiter == run->number ? 0 : o->waiter;
@@ -517,13 +517,13 @@ void failover_unheard(struct world *w, const struct run *run, const struct store
     for (size_t i = 0; i < claim->claimed_n; i++) {
         const struct store_claimed *c = &claim->claimed[i];
         if (c->epoch != c->epoch_prev)
-            w->owners[c->pid].unheard = run->number;
+            w->owners[c->partition_id].unheard = run->number;
     }
 }
 
-void failover_claimed_again(struct world *w, const struct run *run, uint32_t pid)
+void failover_claimed_again(struct world *w, const struct run *run, uint32_t partition_id)
 {
-    struct owner *o = &w->owners[pid];
+    struct owner *o = &w->owners[partition_id];
     if (o->unheard != run->number && o->stray == 0)
         return;
     o->claims_ns[o->claims_n++ % CLAIMS_KEPT] = w->now_ns;
@@ -531,14 +531,14 @@ void failover_claimed_again(struct world *w, const struct run *run, uint32_t pid
 
 /* Somebody else has been quicker than the waiter. It may have the entities in memory, from before
  * the waiter had them, and need not load them. */
-static void taken_from_waiter(struct world *w, uint32_t pid, const struct run *by)
+static void taken_from_waiter(struct world *w, uint32_t partition_id, const struct run *by)
 {
     struct arena a;
     struct store_row row;
     arena_init(&a, 1 << 10, 0);
     for (size_t i = 0; i < w->standby->sides_n; i++) {
         const struct side *side = &w->standby->sides[i];
-        if (side->key.pid != pid || failover_watch(w, &side->key) != side->watch)
+        if (side->key.partition_id != partition_id || failover_watch(w, &side->key) != side->watch)
             continue; /* … or it is another entity by now */
         forget_branch(w, &side->key, by);
         bool found = disk_load(w, &side->key, &a, &row);
@@ -547,16 +547,16 @@ static void taken_from_waiter(struct world *w, uint32_t pid, const struct run *b
     arena_close(&a);
 }
 
-void failover_claimed(struct world *w, const struct run *run, uint32_t pid)
+void failover_claimed(struct world *w, const struct run *run, uint32_t partition_id)
 {
-    const struct owner *o = &w->owners[pid];
+    const struct owner *o = &w->owners[partition_id];
     if (o->undone && o->waiter != run->number)
-        taken_from_waiter(w, pid, run);
+        taken_from_waiter(w, partition_id, run);
 }
 
-bool failover_admits(struct world *w, const struct run *run, uint32_t pid, uint64_t client)
+bool failover_admits(struct world *w, const struct run *run, uint32_t partition_id, uint64_t client)
 {
-    const struct owner *o = &w->owners[pid];
+    const struct owner *o = &w->owners[partition_id];
     bool may = w->now_ns <= run->misled_until_ns;
     /* Without the store, a node cannot learn of the failover, and serves on its peers' promises. */
     bool is_cut = run->node->cut_to_store || run->node->cut_from_store;

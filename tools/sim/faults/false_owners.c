@@ -20,8 +20,10 @@ void poison_one(struct world *w)
     const struct node *owner = &w->nodes[dice_below(&w->dice, w->nodes_n)];
     uint32_t first = (uint32_t)dice_below(&w->dice, PARTITIONS);
     bool nobodys = dice_below(&w->dice, 3) == 0;
-    for (uint32_t pid = 0; pid < PARTITIONS; pid++)
-        epochs[pid] = pid < first ? 0 : w->owners[pid].epoch + 1 + dice_below(&w->dice, MORE_MAX);
+    for (uint32_t partition_id = 0; partition_id < PARTITIONS; partition_id++)
+        epochs[partition_id] = partition_id < first ? 0
+                                                    : w->owners[partition_id].epoch + 1 +
+                                                          dice_below(&w->dice, MORE_MAX);
     if (n->run == NULL || node_is_paused(n) || n->run->unperformed)
         return;
     size_t len = peek_wrong_owners(n->run->rt, from->name, nobodys ? "nobody" : owner->name, epochs,
@@ -37,11 +39,11 @@ bool poison_is_healed(const struct world *w, char why[64])
 {
     for (uint32_t i = 0; i < w->nodes_n; i++) {
         const struct run *run = w->nodes[i].run;
-        for (uint32_t pid = 0; run != NULL && pid < PARTITIONS; pid++) {
-            uint64_t epoch = peek_epoch(run->rt, pid);
-            if (epoch <= w->owners[pid].epoch)
+        for (uint32_t partition_id = 0; run != NULL && partition_id < PARTITIONS; partition_id++) {
+            uint64_t epoch = peek_epoch(run->rt, partition_id);
+            if (epoch <= w->owners[partition_id].epoch)
                 continue;
-            snprintf(why, 64, "n%u has epoch %" PRIu64 " of partition %u", i, epoch, pid);
+            snprintf(why, 64, "n%u has epoch %" PRIu64 " of partition %u", i, epoch, partition_id);
             return false;
         }
     }

@@ -30,7 +30,7 @@ enum {
 struct trap {
     struct world *w;
     char id[8];
-    uint32_t pid, jots;
+    uint32_t partition_id, jots;
     uint64_t
         told_ns;  /* the store knows since then, and nobody had it; 0: there is no such moment */
     bool is_held; /* … by the registration that takes effect just now */
@@ -92,7 +92,7 @@ bool traps_spring(struct run *run)
         /* As its guardian has heard it, also if a failover has lost it since. */
         .death = {.generation = run->generation != 0 ? run->generation : run->there,
                   .why = "it was told to",
-                  .blamed = {.pid = t->pid,
+                  .blamed = {.partition_id = t->partition_id,
                              .kind = troupe_bytes_of("slate"),
                              .id = troupe_bytes_of(t->id)},
                   .version = ""},
@@ -137,7 +137,7 @@ void traps_before(struct world *w, const struct store_request *request)
 {
     const struct corpse *c = find_corpse(w, request);
     if (c != NULL)
-        c->trap->is_held = w->owners[c->trap->pid].run_number == c->run;
+        c->trap->is_held = w->owners[c->trap->partition_id].run_number == c->run;
 }
 
 void traps_after(struct world *w, const struct store_request *request)
@@ -208,8 +208,8 @@ void traps_open(struct world *w)
         struct trap *t = &w->traps->all[i];
         t->w = w;
         snprintf(t->id, sizeof t->id, "trap%u", i);
-        t->pid = name_partition(name_hash(troupe_bytes_of("slate"), troupe_bytes_of(t->id)),
-                                PARTITION_BITS);
+        t->partition_id = name_partition(
+            name_hash(troupe_bytes_of("slate"), troupe_bytes_of(t->id)), PARTITION_BITS);
         world_at(w, w->now_ns + dice_below(&w->dice, 20 * WORLD_S), try, t);
     }
 }

@@ -105,6 +105,6 @@ const struct store_row *doubts_await_claim(struct world *w, const struct store_r
     const struct store_row *row = t->rows;
     while (row->run == 0)
         row++;
-    world_at(w, w->now_ns, kill_node, &w->nodes[w->owners[row->key.pid].node]);
+    world_at(w, w->now_ns, kill_node, &w->nodes[w->owners[row->key.partition_id].node]);
     return row;
 }

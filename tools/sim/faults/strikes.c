@@ -35,12 +35,12 @@ static void within(struct world *w, uint64_t ms, agenda_cb happen, struct node *
     world_at(w, w->now_ns + world_while(w, ms * WORLD_MS), happen, n);
 }
 
-void strikes_aim(struct world *w, uint32_t pid)
+void strikes_aim(struct world *w, uint32_t partition_id)
 {
-    struct node *owner = &w->nodes[w->owners[pid].node];
+    struct node *owner = &w->nodes[w->owners[partition_id].node];
     if (w->quiet || owner->run == NULL)
         return;
-    world_trace(w, "a strike at partition %u of %s", pid, owner->client);
+    world_trace(w, "a strike at partition %u of %s", partition_id, owner->client);
     uint64_t how = dice_below(&w->dice, 7);
     if (how < 2 && owner->run->trail != NULL) {
         owner->run->dies_writing = true;
@@ -65,9 +65,9 @@ static void unlock_rows(struct world *w, void *data)
 }
 
 /* Locks one entity's row, or all rows, and then kills the entity's owner. */
-static void lock_rows(struct world *w, uint32_t pid, const char *id)
+static void lock_rows(struct world *w, uint32_t partition_id, const char *id)
 {
-    struct node *owner = &w->nodes[w->owners[pid].node];
+    struct node *owner = &w->nodes[w->owners[partition_id].node];
     const char *prefix = dice_below(&w->dice, 4) == 0 ? "" : id;
     uint64_t ns = dice_below(&w->dice, STUCK_MS * WORLD_MS);
     world_trace(w, "rows '%s*' are locked for %.3f s", prefix, (double)ns / 1e9);
@@ -82,14 +82,14 @@ static void strike(struct world *w, void *data)
     if (w->quiet)
         return;
     const struct key *key = w->keys[dice_below(&w->dice, KEYS_N)];
-    uint32_t pid = key->pid;
+    uint32_t partition_id = key->partition_id;
     const char *id = key->id;
     if (w->wallets != NULL && world_chance(w, 500))
-        id = wallets_draw_target(w, &pid);
+        id = wallets_draw_target(w, &partition_id);
     if (!w->promises->rows_locked && dice_below(&w->dice, 6) == 0)
-        lock_rows(w, pid, id);
+        lock_rows(w, partition_id, id);
     else
-        strikes_aim(w, pid);
+        strikes_aim(w, partition_id);
     uint64_t most_ms = w->stats.crashes == 0 ? FIRST_MS_MIN / 4 : w->strike_every_ms;
     world_at(w, w->now_ns + 1 + dice_below(&w->dice, most_ms * WORLD_MS), strike, data);
 }

@@ -7,6 +7,6 @@
 
 void strikes_open(struct world *w);
 /* Draws a strike at that partition, which begins now. */
-void strikes_aim(struct world *w, uint32_t pid);
+void strikes_aim(struct world *w, uint32_t partition_id);
 
 #endif

@@ -56,8 +56,8 @@ void trails_freeze(struct run *run)
     g->trail = malloc(run->trail_bytes);
     INVARIANT(g->trail != NULL);
     memcpy(g->trail, run->trail, run->trail_bytes);
-    for (uint32_t pid = 0; pid < PARTITIONS; pid++)
-        g->epochs[pid] = peek_own_epoch(run->rt, pid);
+    for (uint32_t partition_id = 0; partition_id < PARTITIONS; partition_id++)
+        g->epochs[partition_id] = peek_own_epoch(run->rt, partition_id);
     g->abandoned = true; /* unless somebody digs */
     arena_init(&g->arena, 0, 0);
 }
@@ -230,29 +230,30 @@ bool trails_is_pending(const struct run *run)
     return run->run_trail != NULL && run->run_trail->pending;
 }
 
-bool trails_died_holding(const struct world *w, uint32_t pid)
+bool trails_died_holding(const struct world *w, uint32_t partition_id)
 {
     for (const struct run *run = w->runs; run != NULL; run = run->next) {
         const struct run_trail *g = run->run_trail;
-        if (run->number == w->owners[pid].run_number)
+        if (run->number == w->owners[partition_id].run_number)
             return g != NULL && g->has_held &&
                    (g->abandoned || (g->redo == NULL && g->ended_on < w->timeline));
     }
     return false;
 }
 
-enum loss trails_loss(const struct run *run, uint32_t pid, bool impatient)
+enum loss trails_loss(const struct run *run, uint32_t partition_id, bool impatient)
 {
-    const struct owner *owner = &run->node->w->owners[pid];
+    const struct owner *owner = &run->node->w->owners[partition_id];
     const struct run_trail *g = run->run_trail;
     if (!run->dead || run->gave_up)
         return LOSS_EVICTED;
     if (g == NULL || g->abandoned)
         return LOSS_MACHINE;
     /* The run had lost its lease, and would not have gone on with the partition if it had lived. */
-    bool claimed_again = g->generation == owner->generation && g->epochs[pid] != 0 &&
-                         g->epochs[pid] == run->node->w->promises->epochs_before[pid];
-    bool stale = g->epochs[pid] != owner->epoch && !claimed_again;
+    bool claimed_again =
+        g->generation == owner->generation && g->epochs[partition_id] != 0 &&
+        g->epochs[partition_id] == run->node->w->promises->epochs_before[partition_id];
+    bool stale = g->epochs[partition_id] != owner->epoch && !claimed_again;
     if (stale && run->generations_n > 1)
         return LOSS_EVICTED;
     /* The recovery was cut off from the store, so the claimant took it for dead. */

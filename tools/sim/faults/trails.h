@@ -20,12 +20,12 @@ void trails_answer(struct run *run, struct store_request *request);
 bool trails_is_pending(const struct run *run);
 /* Returns whether the recovery of the partition's last owner died while it held partitions, or
  * has ended before a failover, which can restore its holds. */
-bool trails_died_holding(const struct world *w, uint32_t pid);
+bool trails_died_holding(const struct world *w, uint32_t partition_id);
 /* Notes a request of the run, or of its recovery, that the store has committed. */
 void trails_committed(const struct run *run, const struct store_request *r);
 /* Returns why the partition, which is claimed from that run, may lack what the run has
  * acknowledged from memory. */
-enum loss trails_loss(const struct run *run, uint32_t pid, bool impatient);
+enum loss trails_loss(const struct run *run, uint32_t partition_id, bool impatient);
 /* Frees what is kept of the run, at the end of the scenario. */
 void trails_free(struct run *run);
 

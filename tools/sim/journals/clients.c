@@ -107,7 +107,7 @@ static void go_on(struct world *w, void *data)
                               .calls = &call,
                               .calls_n = 1,
                               .timeout_ms = 200 + (uint32_t)dice_below(&w->dice, TIMEOUT_MS_MAX)};
-    uint32_t node = world_chance(w, 800) ? w->owners[key->pid].node
+    uint32_t node = world_chance(w, 800) ? w->owners[key->partition_id].node
                                          : (uint32_t)dice_below(&w->dice, w->nodes_n - 1);
     c->is_served = false;
     wait_ms(c, rpc.timeout_ms + SLACK_MS);

@@ -18,8 +18,8 @@ struct journal *journals__find(const struct world *w, const struct store_key *ke
 {
     for (size_t i = 0; w->journals != NULL && i < JOURNALS_N; i++) {
         struct journal *j = &w->journals->all[i];
-        if (j->key.pid == key->pid && troupe_bytes_equal(j->key.kind, key->kind) &&
-            troupe_bytes_equal(j->key.id, key->id))
+        if (j->key.partition_id == key->partition_id &&
+            troupe_bytes_equal(j->key.kind, key->kind) && troupe_bytes_equal(j->key.id, key->id))
             return j;
     }
     return NULL;
@@ -52,7 +52,7 @@ void journals_fail_over(struct world *w)
     for (size_t i = 0; i < JOURNAL_CLIENTS; i++)
         js->clients[i].shaken = true;
     if (w->promises != NULL && world_chance(w, 300))
-        strikes_aim(w, js->all[dice_below(&w->dice, JOURNALS_N)].key.pid);
+        strikes_aim(w, js->all[dice_below(&w->dice, JOURNALS_N)].key.partition_id);
 }
 
 void journals_configure(struct world *w, struct runtime_config *config)
@@ -77,7 +77,7 @@ void journals_open(struct world *w)
         snprintf(j->id, sizeof j->id, "%sj%u", j->fragile ? "s" : "", i);
         j->key.kind = troupe_bytes_of(journal_kind.name);
         j->key.id = troupe_bytes_of(j->id);
-        j->key.pid = name_partition(name_hash(j->key.kind, j->key.id), PARTITION_BITS);
+        j->key.partition_id = name_partition(name_hash(j->key.kind, j->key.id), PARTITION_BITS);
     }
     js->age_every_ms = (uint64_t)AGE_EVERY_MS_MIN << 2 * dice_below(&w->dice, 4);
     age(w, NULL);

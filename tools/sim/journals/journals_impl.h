@@ -46,7 +46,7 @@ void journals__start_clients(struct world *w);
 struct troupe_bytes journals__import_request(struct world *w, uint32_t seed);
 
 /* Returns the store's `applied` of a collection. */
-uint64_t journals__applied(struct world *w, uint32_t pid, uint64_t number);
+uint64_t journals__applied(struct world *w, uint32_t partition_id, uint64_t number);
 /* Checks the stored row against the stored entries and the durable calls, and returns it. */
 struct store_row journals__check_row(struct world *w, struct journal *j);
 void journals__check_read(const char *id, const struct journal_state *s, struct journal_range range,

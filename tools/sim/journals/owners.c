@@ -70,7 +70,7 @@ void journals_answered(const struct run *run, const struct store_key *key)
         return;
     for (const struct list *l = cs->all.next; l != &cs->all; l = l->next) {
         const struct collection *c = collection_at(l);
-        if (c->base > journals__applied(w, key->pid, c->number) && entity__is_clean(e))
+        if (c->base > journals__applied(w, key->partition_id, c->number) && entity__is_clean(e))
             world_fail(w,
                        "journal/%s: %s answers, but the store lacks change %" PRIu64 " of the %s",
                        j->id, run->node->client, c->base, c->name);

@@ -19,9 +19,11 @@ static struct store_range read_stored(struct world *w, struct store_range range)
     return range;
 }
 
-uint64_t journals__applied(struct world *w, uint32_t pid, uint64_t number)
+uint64_t journals__applied(struct world *w, uint32_t partition_id, uint64_t number)
 {
-    return read_stored(w, (struct store_range){.pid = pid, .number = number, .limit = 1}).applied;
+    return read_stored(
+               w, (struct store_range){.partition_id = partition_id, .number = number, .limit = 1})
+        .applied;
 }
 
 /* Returns zeros if there is no row. The row is valid until the next call. */
@@ -40,12 +42,13 @@ static struct store_row load(struct world *w, const struct journal *j, struct se
 
 /* Adds the collection's stored entries and pending changes to `s`. Returns false if they are not
  * within its counters. */
-static bool rebuild(struct world *w, uint32_t pid, const struct section_collection *c,
+static bool rebuild(struct world *w, uint32_t partition_id, const struct section_collection *c,
                     struct journal_state *s)
 {
     uint32_t which = c->next != 0 ? JOURNAL_LOG : JOURNAL_TABLE;
     uint8_t low[ENTRY_SEQ_BYTES];
-    struct store_range range = {.pid = pid, .number = c->number, .limit = JOURNAL_KEYS + 1};
+    struct store_range range = {
+        .partition_id = partition_id, .number = c->number, .limit = JOURNAL_KEYS + 1};
     struct section_change change;
     if (which == JOURNAL_LOG) {
         range.from = entry_seq_key(c->low, low);
@@ -85,7 +88,7 @@ struct store_row journals__check_row(struct world *w, struct journal *j)
     struct journal_state rebuilt = {0};
     bool fits = true;
     for (size_t i = 0; i < section.n; i++)
-        fits &= rebuild(w, j->key.pid, &section.all[i], &rebuilt);
+        fits &= rebuild(w, j->key.partition_id, &section.all[i], &rebuilt);
     if (!fits || memcmp(&s, &rebuilt, offsetof(struct journal_state, tokens)) != 0)
         world_fail(w, "journal/%s: the stored entries do not match version %" PRIu64, j->id,
                    row.version);
@@ -102,7 +105,7 @@ static uint64_t sum_applied(struct world *w, const struct store_row *row)
     uint64_t sum = 0;
     section_of_row(row->envelope, &section);
     for (const struct section_collection *c = section.all; c < section.all + section.n; c++) {
-        uint64_t applied = journals__applied(w, row->key.pid, c->number);
+        uint64_t applied = journals__applied(w, row->key.partition_id, c->number);
         if (w->trace_all)
             world_trace(w,
                         "journal/%.*s version %" PRIu64 ": %.*s %" PRIx64 " has base %" PRIu64
@@ -160,11 +163,12 @@ void journals_committed(struct world *w, const struct store_request *r)
 
 /* ---- the end ---- */
 
-static bool has_pending(struct world *w, uint32_t pid, const struct section *section)
+static bool has_pending(struct world *w, uint32_t partition_id, const struct section *section)
 {
     bool pending = false;
     for (size_t i = 0; i < section->n; i++)
-        pending |= journals__applied(w, pid, section->all[i].number) < section->all[i].head;
+        pending |=
+            journals__applied(w, partition_id, section->all[i].number) < section->all[i].head;
     return pending;
 }
 
@@ -178,8 +182,8 @@ static const char *find_leftover(struct world *w, struct tree *entries)
         load(w, j, &section);
         int unlisted_n = stored_entries_drop(entries, &j->key, &section);
         tree_finish(entries, false);
-        if (has_pending(w, j->key.pid, &section) &&
-            journals__entity(w->nodes[w->owners[j->key.pid].node].run, j) == NULL)
+        if (has_pending(w, j->key.partition_id, &section) &&
+            journals__entity(w->nodes[w->owners[j->key.partition_id].node].run, j) == NULL)
             return arena_printf(&js->scratch, "journal/%s has pending changes", j->id);
         if (unlisted_n != 0)
             return arena_printf(&js->scratch, "journal/%s has an unlisted collection", j->id);

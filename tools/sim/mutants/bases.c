@@ -29,8 +29,8 @@ WRAP(void, trail__saved, (struct entities * es, struct entity *e))
 
 static void each_entity(struct entities *es, void (*visit)(struct entities *, struct entity *))
 {
-    for (uint32_t pid = 0; pid < es->self->config.partitions; pid++) {
-        const struct table *t = &es->partitions[pid];
+    for (uint32_t partition_id = 0; partition_id < es->self->config.partitions; partition_id++) {
+        const struct table *t = &es->partitions[partition_id];
         for (uint32_t i = 0; i < table_slots(t); i++) {
             if (t->slots[i] != NULL && t->slots[i]->phase == ENTITY_ACTIVE)
                 visit(es, t->slots[i]);

@@ -89,7 +89,7 @@ static struct stale_cache *place_of(uint64_t key)
 
 static bool outlives(const struct entities *es, const struct entity *e)
 {
-    bool is_held = ownership_is_held(es->ownership, entity__pid(es, e));
+    bool is_held = ownership_is_held(es->ownership, entity__partition_id(es, e));
     if (is == MUTANT_CACHE_FAILOVER)
         return is_held && entities_are_checking(es);
     if (is == MUTANT_CACHE_PURGE)

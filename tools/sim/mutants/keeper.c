@@ -27,7 +27,7 @@ static uint8_t move_one(struct world *w, struct store_request *r, size_t i, stru
     struct store_request one = {.op = STORE_KEEPER, .arena = a, .u.keeper = r->u.keeper};
     struct store_row row = r->u.keeper.rows[i];
     struct store_keeper_move move = r->u.keeper.moves[i];
-    const struct owner *owner = &w->owners[row.key.pid];
+    const struct owner *owner = &w->owners[row.key.partition_id];
     bool takes = r->u.keeper.to_troupe;
     if (takes && w->mutant == MUTANT_TAKE_UNCHECKED)
         move.was = rows_now(w, &row.key, a);

@@ -60,15 +60,15 @@ void __wrap_invocations__take_code(struct entities *es, struct worker_entity *a)
 
 /* ---- losing a partition ---- */
 
-void __real_partition_drop(struct entities *es, uint32_t pid, bool uncertain);
-void __wrap_partition_drop(struct entities *es, uint32_t pid, bool uncertain);
+void __real_partition_drop(struct entities *es, uint32_t partition_id, bool uncertain);
+void __wrap_partition_drop(struct entities *es, uint32_t partition_id, bool uncertain);
 
 /* What is being loaded is not dropped: the answer is believed, however old it is. */
-void __wrap_partition_drop(struct entities *es, uint32_t pid, bool uncertain)
+void __wrap_partition_drop(struct entities *es, uint32_t partition_id, bool uncertain)
 {
-    struct table *t = &es->partitions[pid];
+    struct table *t = &es->partitions[partition_id];
     if (is != MUTANT_LATE_LOAD) {
-        __real_partition_drop(es, pid, uncertain);
+        __real_partition_drop(es, partition_id, uncertain);
         return;
     }
     for (uint32_t i = table_slots(t); i-- > 0;) {
@@ -190,8 +190,9 @@ void __wrap_evict__flush(struct entities *es);
 void __wrap_evict__flush(struct entities *es)
 {
     __real_evict__flush(es);
-    for (uint32_t pid = 0; is == MUTANT_EVICT_UNSAVED && pid < es->self->config.partitions; pid++) {
-        const struct table *t = &es->partitions[pid];
+    for (uint32_t partition_id = 0;
+         is == MUTANT_EVICT_UNSAVED && partition_id < es->self->config.partitions; partition_id++) {
+        const struct table *t = &es->partitions[partition_id];
         for (uint32_t i = table_slots(t); i-- > 0;) {
             struct entity *e = i < table_slots(t) ? t->slots[i] : NULL;
             if (e != NULL && e->phase == ENTITY_ACTIVE && e->stop_idle && pretend_saved(es, e))

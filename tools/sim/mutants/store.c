@@ -93,7 +93,7 @@ uint64_t mutant_delay_ns(struct world *w, const struct store_request *request)
 static bool fence_holds(const struct world *w, const struct run *run, const struct store_save *save)
 {
     for (size_t i = 0; i < save->rows_n; i++) {
-        const struct owner *owner = &w->owners[save->rows[i].key.pid];
+        const struct owner *owner = &w->owners[save->rows[i].key.partition_id];
         if (owner->run_number != run->number || owner->epoch != save->rows[i].epoch)
             return false;
     }
@@ -103,7 +103,7 @@ static bool fence_holds(const struct world *w, const struct run *run, const stru
 /* Writes one row as its partition's owner would, unless a newer one is there. */
 static bool save_row(struct world *w, const struct store_row *row)
 {
-    const struct owner *owner = &w->owners[row->key.pid];
+    const struct owner *owner = &w->owners[row->key.partition_id];
     struct arena a;
     struct store_row stored, mine = *row;
     arena_init(&a, 0, 0);
@@ -180,7 +180,7 @@ static void write_down(struct world *w, const struct store_save *save)
         b->at_ns = w->now_ns;
         memcpy(b->id, key->id.data, key->id.len);
         b->found = disk_load(w, key, &b->arena, &b->row);
-        b->row.key.pid = key->pid;
+        b->row.key.partition_id = key->partition_id;
     }
 }
 
@@ -190,14 +190,15 @@ static void load_old(struct world *w, const struct run *run, struct store_reques
     disk_run(w, r);
     for (size_t i = 0; r->error == 0 && i < r->u.load.keys_n; i++) {
         const struct store_key *key = &r->u.load.keys[i];
-        uint64_t from = m->claims[key->pid].from_ns, until = m->claims[key->pid].until_ns;
-        if (m->claims[key->pid].run_number != run->number ||
+        uint64_t from = m->claims[key->partition_id].from_ns,
+                 until = m->claims[key->partition_id].until_ns;
+        if (m->claims[key->partition_id].run_number != run->number ||
             w->now_ns > until + LOADS_MS * WORLD_MS)
             continue;
         for (size_t k = 0; k < m->journal_n; k++) {
             const struct before *b = &m->journal[k];
-            if (b->row.key.pid != key->pid || b->at_ns <= from || b->at_ns > until ||
-                !troupe_bytes_equal(key->id, troupe_bytes_of(b->id)))
+            if (b->row.key.partition_id != key->partition_id || b->at_ns <= from ||
+                b->at_ns > until || !troupe_bytes_equal(key->id, troupe_bytes_of(b->id)))
                 continue;
             r->u.load.found[i] = b->found;
             r->u.load.rows[i] = b->row;
@@ -215,7 +216,7 @@ static struct before *loaded_before(struct world *w, const struct run *run,
     struct mutant_state *m = w->mutant_state;
     for (size_t k = m->journal_n; k-- > 0;) {
         struct before *b = &m->journal[k];
-        if (b->run_number == run->number && b->row.key.pid == key->pid &&
+        if (b->run_number == run->number && b->row.key.partition_id == key->partition_id &&
             troupe_bytes_equal(key->id, troupe_bytes_of(b->id)))
             return b;
     }
@@ -231,10 +232,10 @@ static void note_load(struct world *w, const struct run *run, const struct store
     arena_init(&b->arena, 512, 0);
     b->at_ns = w->now_ns;
     b->run_number = run->number;
-    b->epoch = w->owners[key->pid].epoch;
+    b->epoch = w->owners[key->partition_id].epoch;
     memcpy(b->id, key->id.data, key->id.len);
     b->found = disk_load(w, key, &b->arena, &b->row);
-    b->row.key.pid = key->pid;
+    b->row.key.partition_id = key->partition_id;
 }
 
 /* A run that asks again for what it has asked for under an earlier epoch of the partition gets that
@@ -245,7 +246,7 @@ static void load_late(struct world *w, const struct run *run, struct store_reque
     for (size_t i = 0; r->error == 0 && i < r->u.load.keys_n; i++) {
         const struct store_key *key = &r->u.load.keys[i];
         const struct before *b = loaded_before(w, run, key);
-        bool late = b != NULL && b->epoch != w->owners[key->pid].epoch &&
+        bool late = b != NULL && b->epoch != w->owners[key->partition_id].epoch &&
                     w->now_ns - b->at_ns < LATE_S * WORLD_S;
         if (late) {
             r->u.load.found[i] = b->found;
@@ -261,19 +262,19 @@ static void load_late(struct world *w, const struct run *run, struct store_reque
 static void claim_begins(struct world *w, const struct run *run, const struct store_claim *claim)
 {
     struct mutant_state *m = w->mutant_state;
-    for (size_t i = 0; i < claim->pids_n; i++) {
-        m->claims[claim->pids[i]].run_number = run->number;
-        m->claims[claim->pids[i]].from_ns = w->now_ns;
-        m->claims[claim->pids[i]].until_ns = w->now_ns;
+    for (size_t i = 0; i < claim->partition_ids_n; i++) {
+        m->claims[claim->partition_ids[i]].run_number = run->number;
+        m->claims[claim->partition_ids[i]].from_ns = w->now_ns;
+        m->claims[claim->partition_ids[i]].until_ns = w->now_ns;
     }
 }
 
 static void claim_ends(struct world *w, const struct run *run, const struct store_claim *claim)
 {
     struct mutant_state *m = w->mutant_state;
-    for (size_t i = 0; i < claim->pids_n; i++) {
-        if (m->claims[claim->pids[i]].run_number == run->number)
-            m->claims[claim->pids[i]].until_ns = w->now_ns;
+    for (size_t i = 0; i < claim->partition_ids_n; i++) {
+        if (m->claims[claim->partition_ids[i]].run_number == run->number)
+            m->claims[claim->partition_ids[i]].until_ns = w->now_ns;
     }
 }
 

@@ -42,8 +42,9 @@ WRAP(int, trail__make, (struct entities * es, struct entity *e, struct record *r
     return rc;
 }
 
-WRAP(void, versions__lose, (struct entities * es, uint32_t pid, uint64_t epoch, uint64_t version))
+WRAP(void, versions__lose,
+     (struct entities * es, uint32_t partition_id, uint64_t epoch, uint64_t version))
 {
     if (is != MUTANT_VERSIONS_REPEAT)
-        __real_versions__lose(es, pid, epoch, version);
+        __real_versions__lose(es, partition_id, epoch, version);
 }

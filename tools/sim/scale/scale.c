@@ -36,9 +36,9 @@ typedef bool (*condition_cb)(const struct world *w, char why[64]);
 
 static bool is_all_served(const struct world *w, char why[64])
 {
-    for (uint32_t pid = 0; pid < PARTITIONS; pid++) {
-        if (!scenario_is_served(w, pid)) {
-            snprintf(why, 64, "partition %u is not served", pid);
+    for (uint32_t partition_id = 0; partition_id < PARTITIONS; partition_id++) {
+        if (!scenario_is_served(w, partition_id)) {
+            snprintf(why, 64, "partition %u is not served", partition_id);
             return false;
         }
     }
@@ -60,9 +60,10 @@ static bool is_settled(const struct world *w, char why[64])
     }
     if (!is_all_served(w, why))
         return false;
-    for (uint32_t pid = 0; pid < PARTITIONS; pid++) {
-        if (!peek_should_own(w->nodes[w->owners[pid].node].run->rt, pid)) {
-            snprintf(why, 64, "n%u has not handed off partition %u", w->owners[pid].node, pid);
+    for (uint32_t partition_id = 0; partition_id < PARTITIONS; partition_id++) {
+        if (!peek_should_own(w->nodes[w->owners[partition_id].node].run->rt, partition_id)) {
+            snprintf(why, 64, "n%u has not handed off partition %u", w->owners[partition_id].node,
+                     partition_id);
             return false;
         }
     }

@@ -35,7 +35,7 @@ static struct project *add_project(struct world *w)
     *p = (struct project){.next = ps->all, .w = w, .id = era_id("j", ps->made_n++, w->era)};
     p->key.kind = troupe_bytes_of(project_kind.name);
     p->key.id = troupe_bytes_of(p->id.text);
-    p->key.pid = name_partition(name_hash(p->key.kind, p->key.id), PARTITION_BITS);
+    p->key.partition_id = name_partition(name_hash(p->key.kind, p->key.id), PARTITION_BITS);
     ps->all = p;
     return p;
 }

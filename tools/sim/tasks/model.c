@@ -168,7 +168,7 @@ static struct plans *load(const struct project *p, struct project_state *state)
             memcpy(state, bytes.data, bytes.len);
         if (!row.deleted && state->changes == 0)
             world_fail(p->w, "project/%s has a row that no handler created", p->id.text);
-        if (disk_read_plans(p->w, p->key.pid, &row, &plans) != 0)
+        if (disk_read_plans(p->w, p->key.partition_id, &row, &plans) != 0)
             world_fail(p->w, "project/%s has unreadable plans", p->id.text);
     }
     arena_close(&arena);
@@ -221,7 +221,7 @@ enum project_work model__work(const struct project *p)
     struct project_state state;
     struct plans *plans = load(p, &state);
     const struct plan_reminder *schedule = find_schedule(plans);
-    uint64_t now_ms = node_time(&p->w->nodes[p->w->owners[p->key.pid].node]).wall_ms;
+    uint64_t now_ms = node_time(&p->w->nodes[p->w->owners[p->key.partition_id].node]).wall_ms;
     bool overdue = schedule != NULL && schedule->due_ms < now_ms;
     enum project_work work = overdue || task_first(plans) != NULL ? WORK_PENDING : WORK_NONE;
     for (const struct plan_task *t = task_first(plans); t != NULL; t = task_next(plans, t))

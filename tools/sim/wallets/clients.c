@@ -91,7 +91,7 @@ static void check_note(struct world *w, const struct step *step)
     if (wallet->noted == NULL || step->ran_ns <= wallet->noted_ns ||
         descends(step->parent, wallet->noted) || wallets__excuses_wallet(w, wallet) ||
         excuse_if(w, EXCUSE_TAKEOVER,
-                  w->owners[wallet->key.pid].claims_n != wallet->noted_claims_n) ||
+                  w->owners[wallet->key.partition_id].claims_n != wallet->noted_claims_n) ||
         excuse_if(w, EXCUSE_CLONE, w->lease_stolen))
         return;
     world_fail(w, "wallet/%s: step %u was acknowledged, and step %u runs on a state without it",
@@ -324,7 +324,7 @@ void wallets__begin(struct wallet_client *c, struct transfer *t)
     c->repeats = false;
     c->ack = clients_draw_ack(w);
     /* The nodes' clocks differ, so the client has an ID for each of them. */
-    const struct owner *owner = &w->owners[t->legs[0].wallet->key.pid];
+    const struct owner *owner = &w->owners[t->legs[0].wallet->key.partition_id];
     c->id = FIRST_CLIENT_ID + c->number * NODES_MAX + owner->node;
     c->sequence = node_time(&w->nodes[owner->node]).wall_ms << RPC_SEQUENCE_COUNTER_BITS |
                   t->number % RPC_KEY_COUNTER;
@@ -364,7 +364,7 @@ static void go_on(struct world *w, void *data)
         .client = c->id, .calls = &call, .calls_n = 1, .timeout_ms = TIMEOUT_MS_MAX};
     if (!w->quiet)
         rpc.timeout_ms = TIMEOUT_MS_MIN + (uint32_t)world_while(w, TIMEOUT_MS_MAX);
-    uint32_t node = w->owners[c->transfer->legs[0].wallet->key.pid].node;
+    uint32_t node = w->owners[c->transfer->legs[0].wallet->key.partition_id].node;
     if (world_chance(w, 200))
         node = (uint32_t)dice_below(&w->dice, w->nodes_n - 1);
     wait_ms(c, rpc.timeout_ms + SLACK_MS);

@@ -47,7 +47,7 @@ struct bank *wallets__bank(struct world *w, uint64_t era)
         struct store_key *key = &wallet->key;
         key->kind = troupe_bytes_of(wallet_kind.name);
         key->id = troupe_bytes_of(wallet->id);
-        key->pid = name_partition(name_hash(key->kind, key->id), PARTITION_BITS);
+        key->partition_id = name_partition(name_hash(key->kind, key->id), PARTITION_BITS);
     }
     return bank;
 }
@@ -65,11 +65,11 @@ struct wallet *wallets__find(const struct world *w, const struct store_key *key)
     return NULL;
 }
 
-const char *wallets_draw_target(struct world *w, uint32_t *pid)
+const char *wallets_draw_target(struct world *w, uint32_t *partition_id)
 {
     const struct wallet *wallet =
         &wallets__bank(w, w->era)->wallets[dice_below(&w->dice, WALLETS_N)];
-    *pid = wallet->key.pid;
+    *partition_id = wallet->key.partition_id;
     return wallet->id;
 }
 

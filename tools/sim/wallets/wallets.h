@@ -14,7 +14,7 @@ void wallets_close(struct world *w);
 /* Adds the kind to a node's configuration. */
 void wallets_configure(struct world *w, struct runtime_config *config);
 /* Returns the ID and the partition of a wallet for a fault to aim at. Requires the group. */
-const char *wallets_draw_target(struct world *w, uint32_t *pid);
+const char *wallets_draw_target(struct world *w, uint32_t *partition_id);
 /* Returns the ID of a wallet that the mapped tables are to refuse for a while, or NULL. */
 const char *wallets_draw_refused(struct world *w);
 

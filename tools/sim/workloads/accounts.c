@@ -79,7 +79,7 @@ void account_check_committed(const struct account_request *r)
     struct store_row row;
     struct era_id id = era_id("", r->from, r->era);
     struct store_key key = {.kind = troupe_bytes_of("account"), .id = troupe_bytes_of(id.text)};
-    key.pid = name_partition(name_hash(key.kind, key.id), PARTITION_BITS);
+    key.partition_id = name_partition(name_hash(key.kind, key.id), PARTITION_BITS);
     arena_reset(&a->arena);
     bool found = disk_load(w, &key, &a->arena, &row) && !row.deleted;
     if (found) {

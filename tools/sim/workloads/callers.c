@@ -88,7 +88,7 @@ static uint32_t draw_node(struct caller *c)
     if (hint < w->nodes_n && dice_below(&w->dice, 10) != 0)
         return hint;
     if (dice_below(&w->dice, 3) != 0)
-        return w->owners[c->call->entity->pid].node;
+        return w->owners[c->call->entity->partition_id].node;
     return (uint32_t)dice_below(&w->dice, w->nodes_n);
 }
 
@@ -318,16 +318,16 @@ static void answered(void *data, uint64_t ticket, const struct rpc_reply *reply,
 
 /* ---- */
 
-void callers_moved(struct world *w, uint32_t pid, uint32_t to, bool claimed, bool loses)
+void callers_moved(struct world *w, uint32_t partition_id, uint32_t to, bool claimed, bool loses)
 {
     struct callers *all = w->callers;
     struct caller_move *move = arena_calloc(&all->known.arena, 1, sizeof *move);
     INVARIANT(move != NULL);
     *move = (struct caller_move){.at_ns = w->now_ns,
-                                 .pid = pid,
-                                 .from = w->owners[pid].node,
+                                 .partition_id = partition_id,
+                                 .from = w->owners[partition_id].node,
                                  .to = to,
-                                 .first = w->owners[pid].epoch == 0,
+                                 .first = w->owners[partition_id].epoch == 0,
                                  .claimed = claimed,
                                  .loses = loses};
     *all->last_move = move;

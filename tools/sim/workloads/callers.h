@@ -55,10 +55,10 @@ struct caller {
 struct caller_move {
     struct caller_move *next;
     uint64_t at_ns;
-    uint32_t pid, from, to; /* nodes by their places */
-    bool first;             /* nobody had it before */
-    bool claimed;           /* else it was handed over, with what was in memory */
-    bool loses;             /* what was in memory alone is gone */
+    uint32_t partition_id, from, to; /* nodes by their places */
+    bool first;                      /* nobody had it before */
+    bool claimed;                    /* else it was handed over, with what was in memory */
+    bool loses;                      /* what was in memory alone is gone */
 };
 
 struct callers {
@@ -79,7 +79,7 @@ void callers_close(struct world *w);
 /* No more calls; true when none is under way. */
 bool callers_are_resting(struct world *w);
 /* A partition goes to that node, and has not been given its new owner in w->owners yet. */
-void callers_moved(struct world *w, uint32_t pid, uint32_t to, bool claimed, bool loses);
+void callers_moved(struct world *w, uint32_t partition_id, uint32_t to, bool claimed, bool loses);
 /* A scenario has failed, by what was seen of that entity (or NULL). */
 void callers_fail(struct world *w, const struct known *about, const char *format, ...)
     __attribute__((format(printf, 3, 4)));

@@ -51,10 +51,10 @@ static struct key *key_new(struct world *w)
     INVARIANT(key != NULL);
     key->number = ++w->keys_made;
     snprintf(key->id, sizeof key->id, "k%u", key->number);
-    key->pid = name_partition(name_hash(troupe_bytes_of("ledger"), troupe_bytes_of(key->id)),
-                              PARTITION_BITS);
+    key->partition_id = name_partition(
+        name_hash(troupe_bytes_of("ledger"), troupe_bytes_of(key->id)), PARTITION_BITS);
     key->born_ns = w->now_ns;
-    key->watch.pid = key->pid;
+    key->watch.partition_id = key->partition_id;
     return key;
 }
 
@@ -408,9 +408,9 @@ static uint32_t draw_node(struct client *c)
         c->hint = NODES_MAX;
         return hint;
     }
-    uint32_t pid = c->key != NULL ? c->key->pid : PARTITIONS;
-    if (pid < PARTITIONS && dice_below(&w->dice, 3) != 0)
-        return w->owners[pid].node;
+    uint32_t partition_id = c->key != NULL ? c->key->partition_id : PARTITIONS;
+    if (partition_id < PARTITIONS && dice_below(&w->dice, 3) != 0)
+        return w->owners[partition_id].node;
     return (uint32_t)dice_below(&w->dice, w->nodes_n);
 }
 

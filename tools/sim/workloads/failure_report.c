@@ -174,7 +174,7 @@ static void print_events(struct teller *t, uint64_t until_ns)
 {
     const struct known *about = t->w->callers->about;
     for (; t->move != NULL && t->move->at_ns <= until_ns; t->move = t->move->next) {
-        if (about == NULL || t->move->pid != about->pid)
+        if (about == NULL || t->move->partition_id != about->partition_id)
             continue;
         print_trace(t, t->move->at_ns);
         if (t->move->first || t->move->loses || !t->move->claimed)

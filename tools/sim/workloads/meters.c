@@ -158,7 +158,7 @@ static struct meter_state stored(struct world *w, enum release_feature feature,
     struct arena *arena = &w->meters->scratch;
     struct meter_state s = {0};
     struct store_row row;
-    key.pid = name_partition(name_hash(key.kind, key.id), PARTITION_BITS);
+    key.partition_id = name_partition(name_hash(key.kind, key.id), PARTITION_BITS);
     arena_reset(arena);
     if (!disk_load(w, &key, arena, &row))
         return s;

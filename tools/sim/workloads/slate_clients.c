@@ -58,7 +58,7 @@ struct slate_client {
     enum slate_method method;
     uint8_t ack;
     enum ending ending;
-    uint32_t pid;
+    uint32_t partition_id;
     uint64_t on_it[SLATE_TOKENS_MAX];
     uint32_t n;
     uint64_t ticket, give_up_ns, waits_until_ns;
@@ -83,8 +83,8 @@ static void take_another(struct slate_client *s)
 {
     snprintf(s->slate, sizeof s->slate, "s%u-%u", s->number, s->slates++);
     s->calls = s->n = 0;
-    s->pid = name_partition(name_hash(troupe_bytes_of("slate"), troupe_bytes_of(s->slate)),
-                            PARTITION_BITS);
+    s->partition_id = name_partition(name_hash(troupe_bytes_of("slate"), troupe_bytes_of(s->slate)),
+                                     PARTITION_BITS);
     s->ending = ENDING_NONE;
     s->timeline = s->w->timeline;
 }
@@ -275,7 +275,7 @@ static void purge(struct slate_client *s)
     memcpy(what.slate, s->slate, sizeof what.slate);
     ask(s, &what, TIMEOUT_MS_MAX, ports_ignore, 0);
     if (dice_below(&s->w->dice, 8) == 0)
-        strikes_aim(s->w, s->pid);
+        strikes_aim(s->w, s->partition_id);
     give_up(s);
 }
 

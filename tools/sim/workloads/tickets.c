@@ -59,7 +59,7 @@ static bool is_committed(const struct ticket_client *c)
     struct store_key key = {.kind = troupe_bytes_of("tally"), .id = troupe_bytes_of(c->id.text)};
     struct store_row row;
     struct arena arena;
-    key.pid = name_partition(name_hash(key.kind, key.id), PARTITION_BITS);
+    key.partition_id = name_partition(name_hash(key.kind, key.id), PARTITION_BITS);
     arena_init(&arena, 0, 0);
     bool found = disk_load(c->w, &key, &arena, &row) &&
                  tickets_have(processes_decode(c->w, key.kind, row.state), c->token);

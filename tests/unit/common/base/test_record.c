@@ -27,7 +27,7 @@ static void the_checksum_is_that_of_rfc_3720(void **state)
 
 static struct record sample(void)
 {
-    return (struct record){.pid = 0x0102,
+    return (struct record){.partition_id = 0x0102,
                            .epoch = UINT64_C(0x0300000000000004),
                            .version = 5,
                            .kind = troupe_bytes_of("k"),

@@ -73,7 +73,7 @@ static int close_trail(void **state)
 static bool put(uint32_t entity, size_t state_bytes)
 {
     static uint8_t bytes[STATE_BYTES_MAX];
-    struct record r = {.pid = entity,
+    struct record r = {.partition_id = entity,
                        .version = w.versions[entity] + 1,
                        .kind = troupe_bytes_of("k"),
                        .id = troupe_bytes_of("i"),
@@ -97,8 +97,8 @@ static struct trail_reader read_all(const uint8_t *memory, size_t bytes, uint64_
     memset(found, 0, ENTITIES * sizeof *found);
     trail_read(&r, memory, bytes);
     while (trail_next(&r, &record, NULL)) {
-        assert_true(record.pid < ENTITIES && found[record.pid] == 0);
-        found[record.pid] = record.version;
+        assert_true(record.partition_id < ENTITIES && found[record.partition_id] == 0);
+        found[record.partition_id] = record.version;
     }
     return r;
 }

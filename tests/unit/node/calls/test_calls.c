@@ -39,10 +39,10 @@ static void open_request(struct alone *a, struct runtime_request *r)
 }
 
 /* A handler has run for the call, and has answered. */
-static void execute(struct alone *a, struct runtime_request *r, size_t i, uint32_t pid)
+static void execute(struct alone *a, struct runtime_request *r, size_t i, uint32_t partition_id)
 {
     struct message *m = &r->calls[i];
-    m->pid = pid;
+    m->partition_id = partition_id;
     m->losses_n = a->p.ownership.losses_n;
     m->executed = r->executed = true;
     request_finish(&a->p.calls, m, TROUPE_OK, troupe_bytes_of("done"), troupe_bytes(NULL, 0));
@@ -81,7 +81,7 @@ static void a_message_knows_its_call_or_letter(void **state)
     assert_int_equal(r.calls[1].ack, TROUPE_ACK_DURABLE);
     struct letter *l = letter(&a, MESSAGE_CAST, "43");
     assert_true(is(message_id(&l->m), "43") && is(message_payload(&l->m), "payload"));
-    assert_int_equal(l->m.pid, 7); /* the top bits of the hash */
+    assert_int_equal(l->m.partition_id, 7); /* the top bits of the hash */
     free(l);
     node_parts_close(&a.p);
 }
@@ -116,7 +116,7 @@ static void a_refused_letter_answers_its_caller(void **state)
     assert_non_null(m);
     struct letter *reply = letter_of(m);
     assert_int_equal(m->type, MESSAGE_REPLY);
-    assert_int_equal(m->pid, 9);
+    assert_int_equal(m->partition_id, 9);
     assert_int_equal(m->kind, 5);
     assert_int_equal(reply->call_id, 99);
     assert_int_equal(reply->status, TROUPE_UNAVAILABLE);

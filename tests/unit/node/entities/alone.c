@@ -133,8 +133,8 @@ void alone_open_with(struct alone *a, const struct worker_hello *worker)
     a->p.self.config.worker_timeout_ms = 10000;
     a->p.self.config.warm_off = false;
     a->p.self.config.warm_entities_max = 100;
-    for (uint32_t pid = 0; pid < a->p.self.config.partitions; pid++)
-        win_partition(&a->p.ownership, pid, 1);
+    for (uint32_t partition_id = 0; partition_id < a->p.self.config.partitions; partition_id++)
+        win_partition(&a->p.ownership, partition_id, 1);
     assert_int_equal(kinds_init(&a->p.kinds, &a->p.self.config, errmsg), 0);
     assert_int_equal(entities_init(&a->es), 0);
 }
@@ -153,7 +153,7 @@ static uint64_t hash_of(const char *id)
     return name_hash(troupe_bytes_of("tally"), troupe_bytes_of(id));
 }
 
-uint32_t alone_pid(const char *id)
+uint32_t alone_partition_id(const char *id)
 {
     return name_partition(hash_of(id), 8);
 }
@@ -200,7 +200,7 @@ void alone_call(struct alone *a, struct caller *c, const char *id, enum tally_me
     m->method = (uint8_t)method;
     m->ack = TROUPE_ACK_MEMORY;
     m->hash = hash_of(id);
-    m->pid = alone_pid(id);
+    m->partition_id = alone_partition_id(id);
     entities_deliver(&a->es, m);
     run(a);
 }
@@ -298,12 +298,12 @@ static void recent(struct alone *a, struct store_request *request)
 {
     struct store_recent *recent = &request->u.recent;
     recent->saved = arena_calloc(request->arena, ALONE_ROWS, sizeof *recent->saved);
-    for (size_t p = 0; p < recent->pids_n; p++) {
+    for (size_t p = 0; p < recent->partition_ids_n; p++) {
         for (size_t i = 0; i < a->rows_n; i++) {
             const char *id = a->rows[i].id;
-            if (alone_pid(id) == recent->pids[p])
+            if (alone_partition_id(id) == recent->partition_ids[p])
                 recent->saved[recent->saved_n++].key =
-                    (struct store_key){.pid = recent->pids[p],
+                    (struct store_key){.partition_id = recent->partition_ids[p],
                                        .kind = troupe_bytes_of("tally"),
                                        .id = troupe_bytes_of(id)};
         }

@@ -77,7 +77,7 @@ void expect_status(const struct caller *c, enum troupe_status status);
 void expect_count(const struct caller *c, uint64_t count);
 /* The row of tally/id in the store; NULL: there is none. */
 const struct alone_row *alone_row(const struct alone *a, const char *id);
-uint32_t alone_pid(const char *id);
+uint32_t alone_partition_id(const char *id);
 /* How often a tally was stopped for that reason since alone_open. */
 uint32_t tally_stops(enum troupe_stop_reason reason);
 

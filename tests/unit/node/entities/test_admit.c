@@ -33,8 +33,8 @@ static void impose(enum reason reason)
     if (reason == NO_LEASE)
         a.p.self.phase = RUNTIME_SUSPENDED;
     if (reason == GOING || reason == FROZEN)
-        ownership_freeze(&a.p.ownership, alone_pid("a"));
-    a.p.ownership.entries[alone_pid("a")].going = reason == GOING;
+        ownership_freeze(&a.p.ownership, alone_partition_id("a"));
+    a.p.ownership.entries[alone_partition_id("a")].going = reason == GOING;
     a.p.kinds.all[0].slow.many = reason == SLOW;
 }
 
@@ -128,7 +128,7 @@ static bool frozen_reply(enum reason reason)
     l->call_id = LIST_ENTRY(e->extra->outcalls.next, struct outcall, link)->call_id;
     impose(reason);
     if (reason != GOING && reason != FROZEN)
-        ownership_freeze(&a.p.ownership, alone_pid("a"));
+        ownership_freeze(&a.p.ownership, alone_partition_id("a"));
     if (!entities_deliver_frozen(&a.es, &l->m))
         letter_free(l);
     return has_run();
@@ -147,7 +147,7 @@ static bool rows(enum reason reason)
 {
     has_reread = false;
     impose(reason);
-    if (e->phase == ENTITY_ACTIVE && tables_in__stands(&a.es, alone_pid("a")))
+    if (e->phase == ENTITY_ACTIVE && tables_in__stands(&a.es, alone_partition_id("a")))
         replace__reread(&a.es, e, NULL, reread_done);
     if (in_worker) {
         assert_false(has_reread);
@@ -209,8 +209,8 @@ static void check_all(const struct worker_hello *worker)
             alone_call(&a, &get, "a", TALLY_GET, 0);
             alone_store(&a, 0);
             expect_status(&get, TROUPE_NOT_FOUND);
-            e = table_find(entities_table(&a.es, alone_pid("a")), get.request.calls[0].hash, 0,
-                           troupe_bytes_of("a"));
+            e = table_find(entities_table(&a.es, alone_partition_id("a")),
+                           get.request.calls[0].hash, 0, troupe_bytes_of("a"));
             if (inputs[i].give((enum reason)reason) != (expected[reason] == 'x'))
                 fail_msg("%s, reason %d: expected '%c'", inputs[i].name, reason, expected[reason]);
             if (caller.rpc.calls_n > 0 && !is_answered(&caller) && caller.request.calls[0].waiting)
@@ -241,9 +241,9 @@ static void a_kind_in_a_worker(void **state)
 static void rows_are_not_read_for_a_lost_partition(void **state)
 {
     alone_open(&a);
-    assert_true(tables_in__stands(&a.es, alone_pid("a")));
-    ownership_lose(&a.p.ownership, alone_pid("a"));
-    assert_false(tables_in__stands(&a.es, alone_pid("a")));
+    assert_true(tables_in__stands(&a.es, alone_partition_id("a")));
+    ownership_lose(&a.p.ownership, alone_partition_id("a"));
+    assert_false(tables_in__stands(&a.es, alone_partition_id("a")));
     alone_close(&a);
 }
 

@@ -45,12 +45,12 @@ static void a_partition_comes_to_rest_whatever_is_published(void **state)
     open_slow(&a);
     alone_tell(&a, "a");
     assert_true(entities_have_work(&a.es));
-    ownership_freeze(&a.p.ownership, alone_pid("a"));
+    ownership_freeze(&a.p.ownership, alone_partition_id("a"));
     entities_go_on(&a.es);
     alone_wait(&a, 0);
     alone_tell(&a, "a");
     assert_false(entities_have_work(&a.es));
-    assert_true(partition_rest(&a.es, alone_pid("a"), 0));
+    assert_true(partition_rest(&a.es, alone_partition_id("a"), 0));
     alone_close(&a);
 }
 
@@ -63,11 +63,11 @@ static void calls_that_wait_go_on_before_their_partition_moves(void **state)
     open_slow(&a);
     alone_call(&a, &c, "a", TALLY_READ, 0);
     assert_false(is_answered(&c));
-    ownership_freeze(&a.p.ownership, alone_pid("a"));
-    partition_rest(&a.es, alone_pid("a"), 0);
+    ownership_freeze(&a.p.ownership, alone_partition_id("a"));
+    partition_rest(&a.es, alone_partition_id("a"), 0);
     assert_true(calls_have_retried(&a.p.calls)); /* to find where the partition goes */
     assert_ptr_equal(calls_take_retried(&a.p.calls), &c.request.calls[0]);
-    assert_true(partition_rest(&a.es, alone_pid("a"), 0));
+    assert_true(partition_rest(&a.es, alone_partition_id("a"), 0));
     alone_close(&a);
 }
 
@@ -107,9 +107,9 @@ static void a_lost_event_is_told_by_the_next_one_behind_it(void **state)
     assert_int_equal(tally_infos.missed, 0);
 
     alone_tell(&a, "a"); /* waits, with two losses before it, and is lost too */
-    ownership_freeze(&a.p.ownership, alone_pid("a"));
+    ownership_freeze(&a.p.ownership, alone_partition_id("a"));
     entities_go_on(&a.es);
-    ownership_thaw(&a.p.ownership, alone_pid("a"));
+    ownership_thaw(&a.p.ownership, alone_partition_id("a"));
     alone_tell(&a, "a");
     entities_go_on(&a.es);
     alone_wait(&a, 0);
@@ -124,10 +124,10 @@ static void an_event_does_not_overtake_another_in_a_frozen_partition(void **stat
     struct alone a;
     open_slow(&a);
     alone_tell(&a, "a"); /* waits */
-    ownership_freeze(&a.p.ownership, alone_pid("a"));
+    ownership_freeze(&a.p.ownership, alone_partition_id("a"));
     alone_tell(&a, "a");
     assert_int_equal(tally_infos.n, 0);
-    ownership_thaw(&a.p.ownership, alone_pid("a"));
+    ownership_thaw(&a.p.ownership, alone_partition_id("a"));
     entities_go_on(&a.es);
     assert_int_equal(tally_infos.n, 1);
     assert_int_equal(tally_infos.missed, 0);

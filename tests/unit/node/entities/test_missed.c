@@ -25,7 +25,7 @@ static void open_active(const struct worker_hello *worker)
     alone_open_with(&a, worker);
     alone_call(&a, &get, "a", TALLY_GET, 0);
     alone_store(&a, 0);
-    e = table_find(entities_table(&a.es, alone_pid("a")), get.request.calls[0].hash, 0,
+    e = table_find(entities_table(&a.es, alone_partition_id("a")), get.request.calls[0].hash, 0,
                    troupe_bytes_of("a"));
 }
 
@@ -84,9 +84,9 @@ static void each_topic_counts_its_own_losses(void **state)
     a.p.kinds.all[0].slow.many = true;
     tell("news");
     tell("sport");
-    ownership_freeze(&a.p.ownership, alone_pid("a"));
+    ownership_freeze(&a.p.ownership, alone_partition_id("a"));
     entities_go_on(&a.es); /* loses both */
-    ownership_thaw(&a.p.ownership, alone_pid("a"));
+    ownership_thaw(&a.p.ownership, alone_partition_id("a"));
     a.p.kinds.all[0].slow.many = false;
     tell("news");
     assert_int_equal(tally_infos.missed, 1);
@@ -123,8 +123,9 @@ static void an_event_that_fails_in_a_worker_is_told_by_the_one_that_waits(void *
     assert_int_equal(e->mailbox_n, 1);
     assert_int_equal(letter_of(LIST_ENTRY(e->mailbox.next, struct message, link))->call_id, 1);
 
-    ownership_freeze(&a.p.ownership, alone_pid("a")); /* a worker's mailbox holds up a handoff */
-    assert_false(partition_rest(&a.es, alone_pid("a"), 0));
+    ownership_freeze(&a.p.ownership,
+                     alone_partition_id("a")); /* a worker's mailbox holds up a handoff */
+    assert_false(partition_rest(&a.es, alone_partition_id("a"), 0));
     alone_close(&a);
     arena_close(&arena);
 }

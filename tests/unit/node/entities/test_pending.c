@@ -93,8 +93,8 @@ static void transient(void)
 
 static bool handoff(void)
 {
-    ownership_freeze(&a.p.ownership, alone_pid("a"));
-    return partition_rest(&a.es, alone_pid("a"), 0);
+    ownership_freeze(&a.p.ownership, alone_partition_id("a"));
+    return partition_rest(&a.es, alone_partition_id("a"), 0);
 }
 
 static bool leave(void)
@@ -146,7 +146,7 @@ static void open_active(void)
     alone_call(&a, &caller, "a", TALLY_KEEP, 0);
     alone_store(&a, 0);
     expect_count(&caller, 1);
-    e = table_find(entities_table(&a.es, alone_pid("a")), caller.request.calls[0].hash, 0,
+    e = table_find(entities_table(&a.es, alone_partition_id("a")), caller.request.calls[0].hash, 0,
                    troupe_bytes_of("a"));
 }
 

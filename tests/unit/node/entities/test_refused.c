@@ -116,7 +116,7 @@ static void tell_recent(const struct reader *r, struct store_request *request)
     struct store_recent *recent = &request->u.recent;
     recent->saved = arena_calloc(request->arena, 1, sizeof *recent->saved);
     recent->saved_n = 1;
-    recent->saved->key = (struct store_key){.pid = alone_pid(r->ids[0]),
+    recent->saved->key = (struct store_key){.partition_id = alone_partition_id(r->ids[0]),
                                             .kind = troupe_bytes_of("tally"),
                                             .id = troupe_bytes_of(r->ids[0])};
 }
@@ -211,7 +211,7 @@ static void a_row_that_cannot_be_read_is_warmed_once(void **state)
     (void)state;
     struct reader *r = open_reader();
     r->bad[0] = true;
-    entities_warm(&r->a.es, alone_pid(r->ids[0]));
+    entities_warm(&r->a.es, alone_partition_id(r->ids[0]));
     for (int ms = 0; ms < PATIENCE_MS; ms += STEP_MS) {
         read_all(r);
         alone_wait(&r->a, STEP_MS);

@@ -299,9 +299,9 @@ static void orphaned(bool ours)
     claims_tick_orphans(&node_all.ownership_part);
     struct store_request *r = node_parts_asked(parts, STORE_CLAIM);
     assert_non_null(r);
-    assert_int_equal(r->u.claim.pids_n, 1);
+    assert_int_equal(r->u.claim.partition_ids_n, 1);
     struct store_claimed claimed = {
-        .pid = node_all_partition(&node_all, "a"), .epoch = 4, .epoch_prev = 4};
+        .partition_id = node_all_partition(&node_all, "a"), .epoch = 4, .epoch_prev = 4};
     r->u.claim.claimed = &claimed;
     r->u.claim.claimed_n = ours;
     node_parts_answer(parts, r, 0);
@@ -349,8 +349,8 @@ static void a_stopping_node_claims_only_orphans(void **state)
     claims_tick_orphans(st);
     r = node_parts_asked(parts, STORE_CLAIM);
     assert_non_null(r);
-    assert_int_equal(r->u.claim.pids_n, 1);
-    assert_int_equal(r->u.claim.pids[0], orphan);
+    assert_int_equal(r->u.claim.partition_ids_n, 1);
+    assert_int_equal(r->u.claim.partition_ids[0], orphan);
     assert_int_equal(parts->ownership.in[OWNERSHIP_WANTED], 0);
     node_parts_answer(parts, r, 0);
 }

@@ -5,12 +5,12 @@
 #include "tests/unit/node/handoff/handoff_fixture.h"
 
 static char id[8];
-static uint32_t pid, n2;
+static uint32_t partition_id, n2;
 static struct arena arena;
 
 static const struct ownership_entry *entry(void)
 {
-    return &parts->ownership.entries[pid];
+    return &parts->ownership.entries[partition_id];
 }
 
 static void set_note(void)
@@ -33,9 +33,9 @@ static int open_batch(void **state)
     uint32_t i = 0;
     do {
         snprintf(id, sizeof id, "%u", i++);
-        pid = node_all_partition(&node_all, id);
-    } while (members_owner(&parts->members, pid) != n2);
-    node_all_own(&node_all, pid);
+        partition_id = node_all_partition(&node_all, id);
+    } while (members_owner(&parts->members, partition_id) != n2);
+    node_all_own(&node_all, partition_id);
     set_note();
     handoff_review(&handoffs);
     handoff_tick(&handoffs);
@@ -85,7 +85,7 @@ static void a_frozen_batch_is_streamed(void **state)
     const Troupe__Peer__Take *take = (const Troupe__Peer__Take *)(const void *)message;
     assert_int_equal(take->parts, 1);
     assert_int_equal(take->n_partitions, 1);
-    assert_int_equal(take->partitions[0]->pid, pid);
+    assert_int_equal(take->partitions[0]->pid, partition_id);
     assert_int_equal(take->n_entities, 1);
     assert_int_equal(take->entities[0]->version, take->entities[0]->saved);
     assert_int_equal(take->entities[0]->state.len, 8);
@@ -101,7 +101,7 @@ static void a_committed_batch_is_the_other_nodes(void **state)
     assert_string_equal(r->u.transfer.to, "n2");
     assert_int_equal(r->u.transfer.moves_n, 1);
     assert_int_equal(r->u.transfer.moves[0].epoch, 1);
-    struct store_move moved = {.pid = pid, .epoch = 2};
+    struct store_move moved = {.partition_id = partition_id, .epoch = 2};
     r->u.transfer.moved = &moved;
     r->u.transfer.moved_n = 1;
     node_parts_answer(parts, r, 0);
@@ -109,7 +109,7 @@ static void a_committed_batch_is_the_other_nodes(void **state)
     assert_int_equal(entry()->node, n2);
     assert_int_equal(entry()->epoch, 2);
     assert_int_equal(entry()->kept, 0);
-    assert_int_equal(partition_entities(&node_all.entities, pid), 0);
+    assert_int_equal(partition_entities(&node_all.entities, partition_id), 0);
     assert_true(handoff_is_out(&handoffs)); /* n2 does not know it yet */
     answer(sent("given"), TROUPE_UNAVAILABLE);
     node_parts_pass(parts, 100);
@@ -125,7 +125,7 @@ static void a_batch_that_is_refused_stays_and_the_node_has_a_rest(void **state)
     answer(sent("take"), TROUPE_UNAVAILABLE);
     handoff_tick(&handoffs);
     assert_int_equal(entry()->state, OWNERSHIP_OWNED);
-    assert_int_equal(partition_entities(&node_all.entities, pid), 1);
+    assert_int_equal(partition_entities(&node_all.entities, partition_id), 1);
     assert_int_equal(handoff_totals(&handoffs)->aborted, 1);
     answer(sent("keep"), TROUPE_OK);
     node_parts_pass(parts, 500);
@@ -179,7 +179,7 @@ static void what_was_not_moved_is_frozen_until_the_map_says_whose_it_is(void **s
     node_parts_answer(parts, committing(), 0);
     assert_int_equal(entry()->state, OWNERSHIP_FROZEN);
     assert_true(ownership_part_is_rechecking(&node_all.ownership_part));
-    handoff_confirmed(&handoffs, pid);
+    handoff_confirmed(&handoffs, partition_id);
     assert_int_equal(entry()->state, OWNERSHIP_OWNED);
 }
 
@@ -187,12 +187,12 @@ static void what_was_not_moved_is_frozen_until_the_map_says_whose_it_is(void **s
 static void freeze_anew(uint64_t epoch)
 {
     struct ownership *ownership = &parts->ownership;
-    store_pid asked;
-    ownership_lose(ownership, pid);
-    ownership_want(ownership, pid);
+    store_partition_id asked;
+    ownership_lose(ownership, partition_id);
+    ownership_want(ownership, partition_id);
     assert_int_equal(ownership_ask(ownership, &asked, 1), 1);
-    ownership_win(ownership, pid, epoch);
-    ownership_freeze(ownership, pid);
+    ownership_win(ownership, partition_id, epoch);
+    ownership_freeze(ownership, partition_id);
 }
 
 static void a_batch_that_is_given_up_leaves_alone_what_is_in_another(void **state)
@@ -210,7 +210,7 @@ static void a_commit_that_is_late_gives_away_nothing_that_was_won_since(void **s
 {
     (void)state;
     struct store_request *r = committing();
-    struct store_move moved = {.pid = pid, .epoch = 2};
+    struct store_move moved = {.partition_id = partition_id, .epoch = 2};
     freeze_anew(5);
     r->u.transfer.moved = &moved;
     r->u.transfer.moved_n = 1;

@@ -143,12 +143,12 @@ static void members_build_the_same_ring(void **state)
     start_both();
     assert_true(members_ring_is_settled(a) && members_ring_is_settled(b));
     assert_int_equal(members_ring_hash(a), members_ring_hash(b));
-    for (uint32_t pid = 0; pid < TEST_PARTITIONS; pid++) {
-        uint32_t owner = members_owner(a, pid);
+    for (uint32_t partition_id = 0; partition_id < TEST_PARTITIONS; partition_id++) {
+        uint32_t owner = members_owner(a, partition_id);
         assert_true(owner != NODE_NONE);
-        assert_int_equal(members_is_mine(a, pid), owner == a->me);
-        assert_int_not_equal(members_is_mine(a, pid), members_is_mine(b, pid));
-        mine += members_is_mine(a, pid);
+        assert_int_equal(members_is_mine(a, partition_id), owner == a->me);
+        assert_int_not_equal(members_is_mine(a, partition_id), members_is_mine(b, partition_id));
+        mine += members_is_mine(a, partition_id);
     }
     assert_true(mine > 0 && mine < TEST_PARTITIONS);
     assert_int_equal(members_share(a), mine);

@@ -445,9 +445,9 @@ static void expect_conditions(const char *samples, const char *part)
 static struct node_info *share_with_neighbour(void)
 {
     uint32_t node = node_parts_neighbour(parts, "n2");
-    for (uint32_t pid = 0; pid < parts->self.config.partitions; pid++)
-        if (!ownership_is_held(&parts->ownership, pid))
-            parts->ownership.entries[pid].node = node;
+    for (uint32_t partition_id = 0; partition_id < parts->self.config.partitions; partition_id++)
+        if (!ownership_is_held(&parts->ownership, partition_id))
+            parts->ownership.entries[partition_id].node = node;
     return members_node(&parts->members, node);
 }
 

@@ -119,7 +119,7 @@ static void a_loss_is_told_for_a_day(void **state)
         .latest = {{.owner = "n3", .partitions = 1, .wall_ms = now_ms},
                    {.owner = "n2",
                     .partitions = 2,
-                    .first_pid = 7,
+                    .first_partition_id = 7,
                     .wall_ms = now_ms + 1000,
                     .abandoned = true}},
         .n = 2};
@@ -263,7 +263,7 @@ static void the_store_is_asked_for_what_only_it_knows(void **state)
     assert_false(ops_are_asking(&ops));
     struct node_all_call *c = ask_history(7);
     struct store_request *r = node_parts_asked(parts, STORE_HISTORY);
-    assert_int_equal(r->u.history.pid, 7);
+    assert_int_equal(r->u.history.partition_id, 7);
     assert_null(node_all_result(&node_all, c));
     r->u.history.changes = &change;
     r->u.history.changes_n = 1;

@@ -58,11 +58,11 @@ static void answer_renewal(const struct store_node *others, size_t n)
 static void answer_claim(struct store_request *r, uint32_t but, uint64_t epoch)
 {
     struct store_claim *c = &r->u.claim;
-    c->claimed = arena_calloc(r->arena, c->pids_n, sizeof *c->claimed);
-    for (size_t i = 0; i < c->pids_n; i++) {
-        if (c->pids[i] != but)
-            c->claimed[c->claimed_n++] =
-                (struct store_claimed){.pid = c->pids[i], .epoch = epoch, .epoch_prev = epoch - 1};
+    c->claimed = arena_calloc(r->arena, c->partition_ids_n, sizeof *c->claimed);
+    for (size_t i = 0; i < c->partition_ids_n; i++) {
+        if (c->partition_ids[i] != but)
+            c->claimed[c->claimed_n++] = (struct store_claimed){
+                .partition_id = c->partition_ids[i], .epoch = epoch, .epoch_prev = epoch - 1};
     }
     node_parts_answer(parts, r, 0);
 }
@@ -88,7 +88,7 @@ static void a_node_registers_renews_and_claims(void **state)
     answer_renewal(NULL, 0);
     r = ask(STORE_CLAIM);
     assert_int_equal(r->u.claim.generation, 7);
-    assert_int_equal(r->u.claim.pids_n, TEST_PARTITIONS);
+    assert_int_equal(r->u.claim.partition_ids_n, TEST_PARTITIONS);
     assert_false(claims_are_settled(st));
     answer_claim(r, UINT32_MAX, 1);
     assert_int_equal(ownership_held(&parts->ownership), TEST_PARTITIONS);
@@ -246,8 +246,8 @@ static void a_fenced_partition_is_claimed_anew(void **state)
     assert_int_equal(parts->ownership.entries[9].kept, 0);
     assert_int_equal(ownership_held(&parts->ownership), TEST_PARTITIONS - 1);
     struct store_request *r = ask(STORE_CLAIM);
-    assert_int_equal(r->u.claim.pids_n, 1);
-    assert_int_equal(r->u.claim.pids[0], 9);
+    assert_int_equal(r->u.claim.partition_ids_n, 1);
+    assert_int_equal(r->u.claim.partition_ids[0], 9);
     answer_claim(r, UINT32_MAX, 4);
     assert_int_equal(parts->ownership.entries[9].epoch, 4);
     assert_true(ownership_is_owned(&parts->ownership, 9));
@@ -320,10 +320,10 @@ static void fill_map(struct store_request *r, uint32_t of_n2)
     map->nodes[1] = (struct store_node){.name = "n2", .addr = "n2:client", .generation = 2};
     map->owners = arena_calloc(r->arena, TEST_PARTITIONS, sizeof *map->owners);
     map->owners_n = TEST_PARTITIONS;
-    for (uint32_t pid = 0; pid < TEST_PARTITIONS; pid++)
-        map->owners[pid] = pid == of_n2
-                               ? (struct store_owner){.epoch = 5, .generation = 2, .node = 1}
-                               : (struct store_owner){.epoch = 1, .generation = 7};
+    for (uint32_t partition_id = 0; partition_id < TEST_PARTITIONS; partition_id++)
+        map->owners[partition_id] =
+            partition_id == of_n2 ? (struct store_owner){.epoch = 5, .generation = 2, .node = 1}
+                                  : (struct store_owner){.epoch = 1, .generation = 7};
 }
 
 static void answer_map(struct store_request *r, uint32_t of_n2)
@@ -409,24 +409,24 @@ static void a_map_from_before_the_recheck_ends_nothing(void **state)
 
 /* ---- the sweep ---- */
 
-enum { BLOCKED_PID = 9, FREED_PID = 5 };
+enum { BLOCKED_PARTITION_ID = 9, FREED_PARTITION_ID = 5 };
 
 /* Answers that BLOCKED_PID waits for a hold. Grants the other partitions. */
 static void answer_with_a_wait(struct store_request *r)
 {
     struct store_claim *c = &r->u.claim;
     c->awaited = arena_calloc(r->arena, 1, sizeof *c->awaited);
-    c->awaited[0] =
-        (struct store_awaited){.pid = BLOCKED_PID, .epoch = 1, .owner = "n2", .hold = 1};
-    for (size_t i = 0; i < c->pids_n; i++)
-        c->awaited_n += c->pids[i] == BLOCKED_PID;
-    answer_claim(r, BLOCKED_PID, 2);
+    c->awaited[0] = (struct store_awaited){
+        .partition_id = BLOCKED_PARTITION_ID, .epoch = 1, .owner = "n2", .hold = 1};
+    for (size_t i = 0; i < c->partition_ids_n; i++)
+        c->awaited_n += c->partition_ids[i] == BLOCKED_PARTITION_ID;
+    answer_claim(r, BLOCKED_PARTITION_ID, 2);
 }
 
-static bool asks_for(const struct store_request *r, uint32_t pid)
+static bool asks_for(const struct store_request *r, uint32_t partition_id)
 {
-    for (size_t i = 0; i < r->u.claim.pids_n; i++) {
-        if (r->u.claim.pids[i] == pid)
+    for (size_t i = 0; i < r->u.claim.partition_ids_n; i++) {
+        if (r->u.claim.partition_ids[i] == partition_id)
             return true;
     }
     return false;
@@ -437,17 +437,17 @@ static bool asks_for(const struct store_request *r, uint32_t pid)
 static void assert_sweep_comes(uint32_t answer_ms, int error)
 {
     registered();
-    answer_claim(ask(STORE_CLAIM), FREED_PID, 1);
+    answer_claim(ask(STORE_CLAIM), FREED_PARTITION_ID, 1);
     parts->self.phase = RUNTIME_SERVING;
-    answer_map(ask(STORE_OWNERS), FREED_PID);
-    claims_fenced(st, BLOCKED_PID, false);
+    answer_map(ask(STORE_OWNERS), FREED_PARTITION_ID);
+    claims_fenced(st, BLOCKED_PARTITION_ID, false);
     for (uint64_t until_ns = parts->fx.now.mono_ns + 4000 * NS_PER_MS;
-         !ownership_is_held(&parts->ownership, FREED_PID);) {
+         !ownership_is_held(&parts->ownership, FREED_PARTITION_ID);) {
         assert_true(parts->fx.now.mono_ns < until_ns);
         struct store_request *r = ask(STORE_CLAIM);
         node_parts_pass(parts, answer_ms);
         tick();
-        if (r != NULL && error != 0 && asks_for(r, BLOCKED_PID))
+        if (r != NULL && error != 0 && asks_for(r, BLOCKED_PARTITION_ID))
             node_parts_answer(parts, r, error);
         else if (r != NULL)
             answer_with_a_wait(r);
@@ -471,19 +471,20 @@ static void late_gossip_does_not_hide_a_free_partition_from_the_sweep(void **sta
 {
     (void)state;
     registered();
-    answer_claim(ask(STORE_CLAIM), FREED_PID, 1);
+    answer_claim(ask(STORE_CLAIM), FREED_PARTITION_ID, 1);
     parts->self.phase = RUNTIME_SERVING;
     struct store_request *r = ask(STORE_OWNERS);
-    fill_map(r, FREED_PID);
-    r->u.owners.owners[FREED_PID].generation--;
+    fill_map(r, FREED_PARTITION_ID);
+    r->u.owners.owners[FREED_PARTITION_ID].generation--;
     node_parts_answer(parts, r, 0);
     uint32_t n2 = nodes_find(&parts->members.nodes, troupe_bytes_of("n2"));
     members_node(&parts->members, n2)->row_active = true;
-    assert_true(claims_learn(st, FREED_PID, parts->ownership.entries[FREED_PID].epoch, n2, true));
+    assert_true(claims_learn(st, FREED_PARTITION_ID,
+                             parts->ownership.entries[FREED_PARTITION_ID].epoch, n2, true));
     node_parts_pass(parts, 2000);
     r = ask(STORE_CLAIM);
     assert_non_null(r);
-    assert_true(asks_for(r, FREED_PID));
+    assert_true(asks_for(r, FREED_PARTITION_ID));
 }
 
 static void locked_rows_block_only_their_own_partitions(void **state)
@@ -496,7 +497,7 @@ static void locked_rows_block_only_their_own_partitions(void **state)
         struct store_request *r = ask(STORE_CLAIM);
         if (r == NULL) {
             node_parts_pass(parts, 100);
-        } else if (asks_for(r, BLOCKED_PID) || asks_for(r, 200)) {
+        } else if (asks_for(r, BLOCKED_PARTITION_ID) || asks_for(r, 200)) {
             failed_n++;
             node_parts_answer(parts, r, TROUPE_EUNAVAILABLE);
         } else {

@@ -11,7 +11,7 @@ enum { S = 1000, LATE_MS = 2 /* a timer, at the most */ };
 static struct node_all node_all;
 static struct node_parts *const parts = &node_all.parts;
 static struct reminders reminders;
-static uint32_t pid;          /* of the note "a", and the node's own */
+static uint32_t partition_id; /* of the note "a", and the node's own */
 static uint64_t woken_before; /* entities, when the test last asked */
 
 static int set_up(void **state)
@@ -24,8 +24,8 @@ static int set_up(void **state)
                                    .ownership = &parts->ownership,
                                    .entities = &node_all.entities};
     assert_int_equal(reminders_init(&reminders), 0);
-    pid = node_all_partition(&node_all, "a");
-    win_partition(&parts->ownership, pid, 1);
+    partition_id = node_all_partition(&node_all, "a");
+    win_partition(&parts->ownership, partition_id, 1);
     return 0;
 }
 
@@ -100,8 +100,8 @@ static void entities_wake_at_their_time(void **state)
     (void)state;
     struct store_request *first = look();
     assert_non_null(first);
-    assert_int_equal(first->u.wakes.pids_n, 1);
-    assert_int_equal(first->u.wakes.pids[0], pid);
+    assert_int_equal(first->u.wakes.partition_ids_n, 1);
+    assert_int_equal(first->u.wakes.partition_ids[0], partition_id);
     assert_int_equal(first->u.wakes.until_ms, now_ms() + 60 * S);
     answer(first, now_ms() + 10 * S);
     pass(10 * S - 1);
@@ -153,10 +153,10 @@ static void a_partition_that_comes_back_is_read_anew(void **state)
     (void)state;
     answer(look(), 0);
     pass(S);
-    ownership_lose(&parts->ownership, pid);
+    ownership_lose(&parts->ownership, partition_id);
     pass(S);
     assert_null(look());
-    win_partition(&parts->ownership, pid, 3);
+    win_partition(&parts->ownership, partition_id, 3);
     pass(S);
     answer(look(), now_ms() + 5 * S);
     pass(5 * S + LATE_MS);
@@ -168,8 +168,8 @@ static void an_answer_from_before_a_loss_does_not_count(void **state)
 {
     (void)state;
     struct store_request *old = look();
-    ownership_lose(&parts->ownership, pid);
-    win_partition(&parts->ownership, pid, 3);
+    ownership_lose(&parts->ownership, partition_id);
+    win_partition(&parts->ownership, partition_id, 3);
     answer(old, now_ms());
     assert_int_equal(woken(), 0);
     pass(S);
@@ -196,17 +196,17 @@ static void a_look_that_is_cut_off_goes_on(void **state)
 {
     (void)state;
     static struct store_wake_row row;
-    uint32_t last = TEST_PARTITIONS - 1, first = pid;
-    if (pid == last)
+    uint32_t last = TEST_PARTITIONS - 1, first = partition_id;
+    if (partition_id == last)
         last = 0;
     win_partition(&parts->ownership, last, 1);
     if (last < first) {
         first = last;
-        last = pid;
+        last = partition_id;
     }
     struct store_request *request = look();
     assert_non_null(request);
-    assert_int_equal(request->u.wakes.pids_n, 2);
+    assert_int_equal(request->u.wakes.partition_ids_n, 2);
     row = note("a", now_ms() + 7);
     request->u.wakes.rows = &row;
     request->u.wakes.rows_n = 1;
@@ -217,12 +217,12 @@ static void a_look_that_is_cut_off_goes_on(void **state)
         request = look();
         assert_non_null(request);
         const struct store_wakes *w = &request->u.wakes;
-        if (w->pids[0] == pid) {
+        if (w->partition_ids[0] == partition_id) {
             assert_int_equal(w->after.wake.due_ms, row.wake.due_ms);
             assert_true(troupe_bytes_equal(w->after.key.id, troupe_bytes_of("a")));
         }
-        goes_on |= w->pids[0] == pid;
-        others |= w->pids[0] != pid || w->pids_n == 2;
+        goes_on |= w->partition_ids[0] == partition_id;
+        others |= w->partition_ids[0] != partition_id || w->partition_ids_n == 2;
         answer(request, 0);
     }
     assert_true(goes_on && others);

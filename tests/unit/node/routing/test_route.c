@@ -298,9 +298,9 @@ static void whoever_waits_for_another_try_hears_of_the_first_one(void **state)
 static void a_call_waits_while_its_partition_is_on_its_way_here(void **state)
 {
     (void)state;
-    uint32_t pid = node_all_partition(&node_all, "a");
+    uint32_t partition_id = node_all_partition(&node_all, "a");
     give_away("a");
-    parts->ownership.entries[pid].coming = true;
+    parts->ownership.entries[partition_id].coming = true;
     struct node_all_call *c = read_note("a");
     forward_flush(&router);
     assert_null(node_parts_peer(parts));

@@ -11,14 +11,14 @@
 
 #include "node/runtime/runtime_impl.h"
 
-enum { PID = 9, GENERATION = 1 /* of both nodes */ };
+enum { PARTITION_ID = 9, GENERATION = 1 /* of both nodes */ };
 
 static struct runtime *rt;
 static uint32_t n2, n3;
 
 static const struct ownership_entry *entry(void)
 {
-    return &rt->ownership.entries[PID];
+    return &rt->ownership.entries[PARTITION_ID];
 }
 
 static int open_scenario(void **state)
@@ -60,7 +60,7 @@ static void take(bool whole)
     transfer.from = (ProtobufCBinaryData){.data = (uint8_t *)(uintptr_t) "n2", .len = 2};
     transfer.from_generation = transfer.to_generation = GENERATION;
     transfer.number = 1;
-    partition.pid = PID;
+    partition.pid = PARTITION_ID;
     partition.epoch = 3;
     take.transfer = &transfer;
     take.partitions = &partitions;
@@ -94,9 +94,9 @@ static void a_batch_ends_when_somebody_else_has_the_partition(void **state)
 {
     (void)state;
     take(false);
-    UPCALL(&rt->upcalls, owner_heard, PID, n2);
+    UPCALL(&rt->upcalls, owner_heard, PARTITION_ID, n2);
     assert_true(entry()->coming);
-    UPCALL(&rt->upcalls, owner_heard, PID, n3);
+    UPCALL(&rt->upcalls, owner_heard, PARTITION_ID, n3);
     assert_false(entry()->coming);
 }
 
@@ -113,10 +113,10 @@ static void a_claim_in_doubt_puts_what_has_come_in_doubt(void **state)
 static void a_confirmed_partition_runs_again(void **state)
 {
     (void)state;
-    ownership_take(&rt->ownership, PID, 3);
-    ownership_freeze(&rt->ownership, PID);
-    UPCALL(&rt->upcalls, confirmed, PID);
-    assert_true(ownership_is_owned(&rt->ownership, PID));
+    ownership_take(&rt->ownership, PARTITION_ID, 3);
+    ownership_freeze(&rt->ownership, PARTITION_ID);
+    UPCALL(&rt->upcalls, confirmed, PARTITION_ID);
+    assert_true(ownership_is_owned(&rt->ownership, PARTITION_ID));
 }
 
 static void a_node_serves_again_when_its_lease_stands_too(void **state)

@@ -34,7 +34,7 @@ static inline int close_scenario(void **state)
 
 #define SCENARIO(name) cmocka_unit_test_setup_teardown(name, open_scenario, close_scenario)
 
-static inline uint32_t pid_of(const char *topic)
+static inline uint32_t partition_id_of(const char *topic)
 {
     return name_partition(name_topic_hash(troupe_bytes_of(topic)), parts->self.partition_bits);
 }
@@ -42,7 +42,7 @@ static inline uint32_t pid_of(const char *topic)
 /* The topic lives there, as far as n1 knows. */
 static inline void give_to_n2(const char *topic)
 {
-    assert_true(ownership_learn(&parts->ownership, pid_of(topic), 5, n2));
+    assert_true(ownership_learn(&parts->ownership, partition_id_of(topic), 5, n2));
 }
 
 static inline void publish(const char *topic, const char *text)
@@ -51,7 +51,7 @@ static inline void publish(const char *topic, const char *text)
     struct letter *l = letter_new(&parts->calls, MESSAGE_CAST, KIND_TOPIC, TOPIC_PUBLISH,
                                   name_topic_hash(name), name, troupe_bytes_of(text), none);
     assert_non_null(l);
-    assert_true(topics_may_publish(topics, l->m.pid));
+    assert_true(topics_may_publish(topics, l->m.partition_id));
     topics_take(topics, &l->m);
 }
 
@@ -191,7 +191,7 @@ static inline struct node_all_call *read_view(uint32_t max_age_ms)
     m->kind = 0; /* as routing finds it */
     m->method = METHOD_VIEW;
     m->hash = name_hash(c->call.kind, c->call.id);
-    m->pid = name_partition(m->hash, parts->self.partition_bits);
+    m->partition_id = name_partition(m->hash, parts->self.partition_bits);
     return topics_read_view(topics, m) ? c : NULL;
 }
 

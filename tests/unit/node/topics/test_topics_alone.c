@@ -49,8 +49,8 @@ static void another_node_follows(void **state)
 {
     (void)state;
     const struct interest_of x = {.topic = "x"};
-    node_all_own(&node_all, pid_of("x"));
-    node_all_own(&node_all, pid_of("y"));
+    node_all_own(&node_all, partition_id_of("x"));
+    node_all_own(&node_all, partition_id_of("y"));
     const Troupe__Peer__News *news = heard(listen(1, 1, &x, 1));
     assert_non_null(news);
     assert_int_equal(news->n_topics, 1);
@@ -90,16 +90,16 @@ static void a_listener_hears_that_a_topic_moves(void **state)
 {
     (void)state;
     const struct interest_of x = {.topic = "x"};
-    node_all_own(&node_all, pid_of("x"));
+    node_all_own(&node_all, partition_id_of("x"));
     heard(listen(1, 1, &x, 1));
     struct node_all_call *held = listen(1, 2, NULL, 0);
     publish("x", "a");
     Troupe__Peer__Position *list[2];
     size_t n = 0;
-    ownership_freeze(&parts->ownership, pid_of("x"));
-    parts->ownership.entries[pid_of("x")].going = true;
-    assert_false(topics_may_publish(topics, pid_of("x")));
-    topics_leave(topics, pid_of("x"), &arena, list, &n, 2);
+    ownership_freeze(&parts->ownership, partition_id_of("x"));
+    parts->ownership.entries[partition_id_of("x")].going = true;
+    assert_false(topics_may_publish(topics, partition_id_of("x")));
+    topics_leave(topics, partition_id_of("x"), &arena, list, &n, 2);
     assert_int_equal(n, 1);
     topics_flush(topics);
     const Troupe__Peer__News *news = heard(held);
@@ -114,7 +114,7 @@ static void who_does_not_ask_any_more_is_forgotten(void **state)
     (void)state;
     const struct interest_of x = {.topic = "x"};
     struct topics_stats stats;
-    node_all_own(&node_all, pid_of("x"));
+    node_all_own(&node_all, partition_id_of("x"));
     heard(listen(1, 1, &x, 1));
     for (int i = 0; i < 500; i++) {
         node_parts_pass(parts, 100);
@@ -138,7 +138,7 @@ static void only_the_last_batch_says_where_a_topic_stands(void **state)
     at.seq = 5;
     for (size_t said = 0; said < 2; said++) {
         const struct interest_of interest = {.topic = names[said], .epoch = 3, .seq = 5};
-        partition.pid = pid_of(names[said]);
+        partition.pid = partition_id_of(names[said]);
         at.topic = pack_binary(troupe_bytes_of(names[said]));
         Troupe__Peer__Take take = TROUPE__PEER__TAKE__INIT;
         take.partitions = partitions;
@@ -181,10 +181,10 @@ static void assert_shown(struct node_all_call *c, const char *view)
 
 static void leave_and_be_back(const char *topic)
 {
-    ownership_lose(&parts->ownership, pid_of(topic));
+    ownership_lose(&parts->ownership, partition_id_of(topic));
     give_to_n2(topic);
     topics_flush(topics);
-    ownership_take(&parts->ownership, pid_of(topic), 7);
+    ownership_take(&parts->ownership, partition_id_of(topic), 7);
     topics_flush(topics);
 }
 
@@ -193,7 +193,7 @@ static void a_view_that_was_asked_for_in_an_earlier_epoch_is_not_taken(void **st
 {
     (void)state;
     const struct interest_of note = {.topic = "note:1", .view = true};
-    node_all_own(&node_all, pid_of("note:1"));
+    node_all_own(&node_all, partition_id_of("note:1"));
     listen(1, 1, &note, 1);
     struct letter *early = question();
     leave_and_be_back("note:1");
@@ -322,13 +322,13 @@ static void a_copy_ends_when_its_owner_changes(void **state)
     asked(&peer);
     struct runtime_peer_request *held = peer;
 
-    assert_true(ownership_learn(&parts->ownership, pid_of("y"), 5, n3));
+    assert_true(ownership_learn(&parts->ownership, partition_id_of("y"), 5, n3));
     poll("y", 1, 1);
     peer = node_parts_peer(parts);
     assert_non_null(peer);
     assert_string_equal(peer->address, "n3:peer");
     tell(peer, "y", true, 7, NULL, NULL, false);
-    assert_true(ownership_learn(&parts->ownership, pid_of("note:1"), 6, n3));
+    assert_true(ownership_learn(&parts->ownership, partition_id_of("note:1"), 6, n3));
     topics_flush(topics);
     assert_null(read_view(1000));
     node_parts_peer_fail(parts, held, TROUPE_EOUTCOME);
@@ -343,8 +343,8 @@ static void a_topic_costs_little(void **state)
     enum { N = 20000, AT_ONCE = 1000 };
     struct interest_of all[AT_ONCE];
     static char names[AT_ONCE][24];
-    for (uint32_t pid = 0; pid < TEST_PARTITIONS; pid++)
-        node_all_own(&node_all, pid);
+    for (uint32_t partition_id = 0; partition_id < TEST_PARTITIONS; partition_id++)
+        node_all_own(&node_all, partition_id);
     size_t before = 0;
     for (uint32_t i = 0; i < N; i += AT_ONCE) {
         for (uint32_t k = 0; k < AT_ONCE; k++) {
@@ -370,7 +370,7 @@ static void a_lost_event_is_a_gap(void **state)
 {
     (void)state;
     struct troupe_bytes name = troupe_bytes_of("x"), none = {NULL, 0};
-    node_all_own(&node_all, pid_of("x"));
+    node_all_own(&node_all, partition_id_of("x"));
     const struct interest_of begins = {.topic = "x"};
     const Troupe__Peer__News *news = heard(listen(1, 1, &begins, 1));
     assert_int_equal(news->n_topics, 1);

@@ -7,7 +7,7 @@ static struct node_all node_all;
 static struct topics *const topics = &node_all.topics;
 
 /* The topic's partition is handed over with that word of where it stands. */
-static void hand_over(const char *topic, uint32_t pid, uint64_t epoch, uint64_t seq)
+static void hand_over(const char *topic, uint32_t partition_id, uint64_t epoch, uint64_t seq)
 {
     Troupe__Peer__Take take = TROUPE__PEER__TAKE__INIT;
     Troupe__Peer__Position at = TROUPE__PEER__POSITION__INIT, *all[] = {&at};
@@ -17,8 +17,8 @@ static void hand_over(const char *topic, uint32_t pid, uint64_t epoch, uint64_t 
     take.topics = all;
     take.n_topics = 1;
     topics_expect(topics, &take);
-    node_all_own(&node_all, pid);
-    topics_arrive(topics, pid);
+    node_all_own(&node_all, partition_id);
+    topics_arrive(topics, partition_id);
 }
 
 /* An event follows those that the topic is said to have had; none can follow these. */

@@ -16,9 +16,9 @@
 
 #define MS UINT64_C(1000000)
 
-enum { PIDS = 4, ENTITIES = 100, TRAIL_BYTES = 1 << 20 };
+enum { PARTITION_IDS = 4, ENTITIES = 100, TRAIL_BYTES = 1 << 20 };
 
-static const store_pid pids[PIDS] = {0, 1, 2, 3};
+static const store_partition_id partition_ids[PARTITION_IDS] = {0, 1, 2, 3};
 static struct store *store;
 static struct arena arena;
 static uint64_t now_ns, generation, epoch;
@@ -67,7 +67,9 @@ static uint64_t join(const char *name)
 static uint64_t claim(const char *name, uint64_t run, size_t n)
 {
     struct store_request r = {
-        .op = STORE_CLAIM, .u.claim = {.name = name, .generation = run, .pids = pids, .pids_n = n}};
+        .op = STORE_CLAIM,
+        .u.claim = {
+            .name = name, .generation = run, .partition_ids = partition_ids, .partition_ids_n = n}};
     ask(&r);
     assert_int_equal(r.u.claim.claimed_n, n);
     return r.u.claim.claimed[0].epoch;
@@ -75,7 +77,7 @@ static uint64_t claim(const char *name, uint64_t run, size_t n)
 
 static struct store_key key_of(unsigned n)
 {
-    return (struct store_key){n % PIDS, troupe_bytes_of("k"),
+    return (struct store_key){n % PARTITION_IDS, troupe_bytes_of("k"),
                               troupe_bytes_of(arena_printf(&arena, "%u", n))};
 }
 
@@ -106,7 +108,7 @@ static unsigned count_saved(void)
 static struct record record_of(unsigned n, uint64_t at_epoch, uint64_t version)
 {
     struct store_key key = key_of(n);
-    return (struct record){.pid = key.pid,
+    return (struct record){.partition_id = key.partition_id,
                            .epoch = at_epoch,
                            .version = version,
                            .kind = key.kind,
@@ -132,7 +134,7 @@ static int set_up(void **state)
     fault = NULL;
     now_ns = MS;
     generation = join("a");
-    epoch = claim("a", generation, PIDS);
+    epoch = claim("a", generation, PARTITION_IDS);
     memset(asked, 0, sizeof asked);
     return 0;
 }
@@ -216,7 +218,7 @@ static const struct rescue_partition *partition(size_t at)
 {
     size_t n;
     const struct rescue_partition *all = rescue_partitions(rescue, &n);
-    assert_int_equal(n, PIDS);
+    assert_int_equal(n, PARTITION_IDS);
     return &all[at];
 }
 
@@ -230,7 +232,7 @@ static void the_newest_records_go_in_batches(void **state)
     run();
     assert_int_equal(asked[STORE_SAVE], 7);
     assert_true(count_saved() == ENTITIES && saved(7) == 6 && saved(8) == 5);
-    for (size_t i = 0; i < PIDS; i++)
+    for (size_t i = 0; i < PARTITION_IDS; i++)
         assert_true(partition(i)->outcome == RESCUE_WRITTEN && partition(i)->written_n == 25);
     assert_int_equal(partition(0)->dropped_n, 1);
 }
@@ -298,7 +300,7 @@ static void a_row_with_a_gap_is_counted_and_holds_nothing_up(void **state)
         .name = troupe_bytes_of("t"), .number = 1, .floor = 3, .base = 3, .head = 3};
     uint8_t section[128], *end = section_put_collection(section_put_head(section, false), &lost);
     const struct envelope parts = {.section = troupe_bytes(section, (size_t)(end - section))};
-    struct record records[] = {record_of(0, epoch, 1), record_of(PIDS, epoch, 1)};
+    struct record records[] = {record_of(0, epoch, 1), record_of(PARTITION_IDS, epoch, 1)};
     records[0].envelope = envelope_write(&parts, &arena);
     rescue = rescue_open(&(struct rescue_options){.name = "a", .generation = generation});
     for (size_t i = 0; i < 2; i++)
@@ -310,7 +312,7 @@ static void a_row_with_a_gap_is_counted_and_holds_nothing_up(void **state)
     assert_int_equal(p->outcome, RESCUE_WRITTEN);
     assert_int_equal(p->gaps_n, 1);
     assert_int_equal(saved(0), 0);
-    assert_int_equal(saved(PIDS), 1);
+    assert_int_equal(saved(PARTITION_IDS), 1);
 }
 
 static void a_refused_row_fails_alone(void **state)
@@ -403,7 +405,7 @@ static void the_blamed_is_left_out_and_the_refused_is_held(void **state)
     leave_trail(uid);
     fault = rejects_42;
     settle((struct redo_options){.blamed = key_of(5)});
-    assert_true(report.left_out && report.blamed_pid == 1);
+    assert_true(report.left_out && report.blamed_partition_id == 1);
     assert_true(count_saved() == ENTITIES - 2 && saved(5) == 0 && report.outcome == REDO_HELD);
 }
 
@@ -470,7 +472,7 @@ static void a_run_that_has_not_claimed_again_loses_nothing(void **state)
     come_back();
     come_back();
     settle((struct redo_options){.blamed = key_of(5)});
-    assert_true(report.written_n == ENTITIES - 1 && report.partitions_n == PIDS);
+    assert_true(report.written_n == ENTITIES - 1 && report.partitions_n == PARTITION_IDS);
     assert_true(count_saved() == ENTITIES - 1 && saved(5) == 0);
 }
 
@@ -481,10 +483,11 @@ static void what_another_has_claimed_meanwhile_is_told_as_lost(void **state)
     come_back();
     claim("c", join("c"), 1);
     settle((struct redo_options){0});
-    assert_int_equal(report.partitions_n, PIDS);
-    for (store_pid pid = 0; pid < PIDS; pid++) {
-        assert_int_equal(report.partitions[pid].pid, pid);
-        assert_int_equal(report.partitions[pid].outcome, pid == 0 ? RESCUE_FENCED : RESCUE_WRITTEN);
+    assert_int_equal(report.partitions_n, PARTITION_IDS);
+    for (store_partition_id partition_id = 0; partition_id < PARTITION_IDS; partition_id++) {
+        assert_int_equal(report.partitions[partition_id].partition_id, partition_id);
+        assert_int_equal(report.partitions[partition_id].outcome,
+                         partition_id == 0 ? RESCUE_FENCED : RESCUE_WRITTEN);
     }
     assert_true(saved(0) == 0 && count_saved() == report.written_n);
 }
@@ -493,7 +496,7 @@ static void records_follow_a_claim_unless_the_trail_is_torn(void **state)
 {
     (void)state;
     leave_trail(uid);
-    claim("a", come_back(), PIDS);
+    claim("a", come_back(), PARTITION_IDS);
     settle((struct redo_options){.torn = true});
     assert_int_equal(count_saved(), 0);
     settle((struct redo_options){0});
@@ -509,11 +512,12 @@ static void records_follow_no_claim_from_another_owner(void **state)
     claim("c", join("c"), 1);
     assert_true(store_memory_evict(store, "c") && store_memory_keep(store));
     store_memory_fail_over(store);
-    claim("a", anew, PIDS);
+    claim("a", anew, PARTITION_IDS);
     settle((struct redo_options){0});
-    assert_int_equal(asked[STORE_HISTORY], PIDS);
-    for (store_pid pid = 0; pid < PIDS; pid++)
-        assert_int_equal(report.partitions[pid].outcome, pid == 0 ? RESCUE_FENCED : RESCUE_WRITTEN);
+    assert_int_equal(asked[STORE_HISTORY], PARTITION_IDS);
+    for (store_partition_id partition_id = 0; partition_id < PARTITION_IDS; partition_id++)
+        assert_int_equal(report.partitions[partition_id].outcome,
+                         partition_id == 0 ? RESCUE_FENCED : RESCUE_WRITTEN);
     assert_true(saved(0) == 0 && saved(1) == 5);
 }
 
@@ -522,8 +526,8 @@ static void only_records_of_the_epoch_before_follow_a_claim(void **state)
     trail_slot slot = 0;
     (void)state;
     leave_trail(uid);
-    uint64_t between = claim("a", come_back(), PIDS);
-    claim("a", come_back(), PIDS);
+    uint64_t between = claim("a", come_back(), PARTITION_IDS);
+    claim("a", come_back(), PARTITION_IDS);
     struct record record = record_of(ENTITIES, between, 5);
     assert_true(trail_put(&trail, &slot, &record));
     settle((struct redo_options){0});
@@ -543,10 +547,10 @@ static void the_history_is_asked_for_until_it_comes(void **state)
     uint64_t anew = come_back();
     assert_true(store_memory_keep(store));
     store_memory_fail_over(store);
-    claim("a", anew, PIDS);
+    claim("a", anew, PARTITION_IDS);
     fault = first_history_fails;
     settle((struct redo_options){0});
-    assert_true(asked[STORE_HISTORY] == PIDS + 1 && count_saved() == ENTITIES);
+    assert_true(asked[STORE_HISTORY] == PARTITION_IDS + 1 && count_saved() == ENTITIES);
 }
 
 static void a_record_of_an_earlier_epoch_is_dropped(void **state)
@@ -554,7 +558,7 @@ static void a_record_of_an_earlier_epoch_is_dropped(void **state)
     trail_slot slot = 0;
     (void)state;
     leave_trail(uid);
-    struct record record = record_of(ENTITIES + 2 - ENTITIES % PIDS, epoch - 1, 5);
+    struct record record = record_of(ENTITIES + 2 - ENTITIES % PARTITION_IDS, epoch - 1, 5);
     assert_true(trail_put(&trail, &slot, &record));
     settle((struct redo_options){0});
     assert_true(report.partitions[2].dropped_n == 1);

@@ -11,18 +11,19 @@ static struct contract_request q;
 static struct commit c;
 static uint64_t epoch;
 
-static struct store_row row(store_pid pid, const char *id, uint64_t version, uint64_t base)
+static struct store_row row(store_partition_id partition_id, const char *id, uint64_t version,
+                            uint64_t base)
 {
-    struct store_row made = contract_row(pid, id, epoch, version, "state");
+    struct store_row made = contract_row(partition_id, id, epoch, version, "state");
     made.stored = true;
     made.base.version = base;
     return made;
 }
 
-static void store(store_pid pid, const char *id)
+static void store(store_partition_id partition_id, const char *id)
 {
-    const char *owner = pid == OURS ? "a" : "b";
-    assert_int_equal(contract_must_save(&s, owner, 1, row(pid, id, STORED, 0)), 1);
+    const char *owner = partition_id == OURS ? "a" : "b";
+    assert_int_equal(contract_must_save(&s, owner, 1, row(partition_id, id, STORED, 0)), 1);
 }
 
 static void start(void **state)
@@ -42,9 +43,9 @@ static void finish(void)
     contract_close(&s);
 }
 
-static uint64_t version_of(store_pid pid, const char *id)
+static uint64_t version_of(store_partition_id partition_id, const char *id)
 {
-    return commit_stored_version(&s, row(pid, id, 0, 0).key);
+    return commit_stored_version(&s, row(partition_id, id, 0, 0).key);
 }
 
 static struct store_request *begin(enum store_op op)
@@ -106,7 +107,7 @@ static void every_form_of_save_checks_the_base(void **state)
  */
 static void only_the_rows_with_gaps_are_left_out(void **state)
 {
-    static const store_pid ours = OURS;
+    static const store_partition_id ours = OURS;
     start(state);
     store(OURS, "gap");
     store(OURS, "newer");
@@ -126,8 +127,8 @@ static void only_the_rows_with_gaps_are_left_out(void **state)
         assert_int_equal(version_of(OURS, "gap"), STORED);
         assert_int_equal(version_of(OURS, "missing"), 0);
         assert_int_equal(version_of(OURS, "written"), NEXT + i);
-        begin(STORE_WAKES)->u.wakes =
-            (struct store_wakes){.pids = &ours, .pids_n = 1, .until_ms = 100, .rows_max = 10};
+        begin(STORE_WAKES)->u.wakes = (struct store_wakes){
+            .partition_ids = &ours, .partition_ids_n = 1, .until_ms = 100, .rows_max = 10};
         assert_int_equal(contract_do(&s, &q), 0);
         assert_int_equal(q.r.u.wakes.rows_n, 1);
     }
@@ -139,7 +140,7 @@ static void a_row_that_lacks_its_base_writes_no_entries(void **state)
     struct arena a;
     struct section_collection log = {
         .name = troupe_bytes_of("log"), .number = 1, .low = 1, .next = 1};
-    struct store_range range = {.pid = OURS, .number = 1, .limit = 10, .bytes_max = 1000};
+    struct store_range range = {.partition_id = OURS, .number = 1, .limit = 10, .bytes_max = 1000};
     start(state);
     store(OURS, "x");
     arena_init(&a, 0, 0);
@@ -192,22 +193,22 @@ static void a_lost_base_stops_only_its_group(void **state)
 {
     start(state);
     for (uint64_t round = 0; round < 4; round++) { /* later rounds may use the fast statements */
-        store_pid pid = round % 2 == 0 ? OURS : THEIRS;
-        uint16_t run = pid == OURS ? RUN_A : RUN_B;
+        store_partition_id partition_id = round % 2 == 0 ? OURS : THEIRS;
+        uint16_t run = partition_id == OURS ? RUN_A : RUN_B;
         if (round < 2) {
-            store(pid, "lost");
-            store(pid, "kept");
+            store(partition_id, "lost");
+            store(partition_id, "kept");
         }
         commit_reset(&c);
-        commit_add(&c, 0, run, row(pid, "lost", NEXT, STORED + 1));
+        commit_add(&c, 0, run, row(partition_id, "lost", NEXT, STORED + 1));
         commit_add(&c, 0, RUN_A, row(OURS, "partner", NEXT, 0));
-        commit_add(&c, 1, run, row(pid, "kept", NEXT + round, STORED));
+        commit_add(&c, 1, run, row(partition_id, "kept", NEXT + round, STORED));
         commit_run(&s, &c);
         commit_expect(&c, 0, STORE_GROUP_GAP, "lost");
         commit_expect(&c, 1, STORE_GROUP_WRITTEN, NULL);
-        assert_int_equal(version_of(pid, "lost"), STORED);
+        assert_int_equal(version_of(partition_id, "lost"), STORED);
         assert_int_equal(version_of(OURS, "partner"), 0);
-        assert_int_equal(version_of(pid, "kept"), NEXT + round);
+        assert_int_equal(version_of(partition_id, "kept"), NEXT + round);
     }
     commit_reset(&c);
     commit_add_resolve(&c, RUN_A, row(OURS, "lost", NEXT + 1, STORED + 1), NEXT);
@@ -225,16 +226,16 @@ static void a_gap_stops_a_group_of_stored_rows(void **state)
     store(OURS, "x");
     store(THEIRS, "x");
     for (uint64_t i = 0; i < 6; i++) { /* for each run: written twice, then with a gap */
-        store_pid pid = i < 3 ? OURS : THEIRS;
+        store_partition_id partition_id = i < 3 ? OURS : THEIRS;
         bool has_gap = i % 3 == 2;
         commit_reset(&c);
         commit_add(&c, 0, RUN_A, row(OURS, "partner", NEXT + i, STORED));
-        commit_add(&c, 0, pid == OURS ? RUN_A : RUN_B,
-                   row(pid, "x", NEXT + i, has_gap ? NEXT + i : STORED));
+        commit_add(&c, 0, partition_id == OURS ? RUN_A : RUN_B,
+                   row(partition_id, "x", NEXT + i, has_gap ? NEXT + i : STORED));
         commit_run(&s, &c);
         commit_expect(&c, 0, has_gap ? STORE_GROUP_GAP : STORE_GROUP_WRITTEN, has_gap ? "x" : NULL);
         assert_int_equal(version_of(OURS, "partner"), NEXT + i - has_gap);
-        assert_int_equal(version_of(pid, "x"), NEXT + i - has_gap);
+        assert_int_equal(version_of(partition_id, "x"), NEXT + i - has_gap);
     }
     finish();
 }

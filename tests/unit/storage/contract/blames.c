@@ -13,7 +13,7 @@ static struct store_death death_of(uint64_t generation, const char *version)
     return (struct store_death){
         .generation = generation,
         .why = "segmentation fault in the method book",
-        .blamed = {.pid = 5, .kind = troupe_bytes_of("k"), .id = troupe_bytes(id_42, 3)},
+        .blamed = {.partition_id = 5, .kind = troupe_bytes_of("k"), .id = troupe_bytes(id_42, 3)},
         .version = version,
     };
 }
@@ -55,9 +55,9 @@ static int bury(struct contract_store *s, const char *name, uint64_t generation,
 static uint32_t strikes(struct contract_store *s, struct contract_request *q)
 {
     struct store_key keys[3] = {
-        {.pid = 5, .kind = troupe_bytes_of("k"), .id = troupe_bytes(id_42, 1)},
-        {.pid = 5, .kind = troupe_bytes_of("k"), .id = troupe_bytes(id_42, 3)},
-        {.pid = 6, .kind = troupe_bytes_of("k"), .id = troupe_bytes(id_42, 3)},
+        {.partition_id = 5, .kind = troupe_bytes_of("k"), .id = troupe_bytes(id_42, 1)},
+        {.partition_id = 5, .kind = troupe_bytes_of("k"), .id = troupe_bytes(id_42, 3)},
+        {.partition_id = 6, .kind = troupe_bytes_of("k"), .id = troupe_bytes(id_42, 3)},
     };
     assert_int_equal(contract_load(s, q, keys, 3), 0);
     const struct store_blame **blames = q->r.u.load.blames;
@@ -182,7 +182,7 @@ static void all_blames_are_listed(void **state)
         const struct store_blame *b = &list->blames[i];
         snprintf(id, sizeof id, "%.*s", (int)b->key.id.len, (const char *)b->key.id.data);
         seen |= 1u << strtoul(id, NULL, 10);
-        assert_int_equal(b->key.pid, 5);
+        assert_int_equal(b->key.partition_id, 5);
         assert_true(troupe_bytes_equal(b->key.kind, troupe_bytes_of("k")));
         assert_int_equal(b->strikes, 1);
         assert_string_equal(b->version, "v1");

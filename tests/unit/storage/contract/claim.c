@@ -3,10 +3,10 @@
 
 #include "tests/unit/storage/contract/parts.h"
 
-static void all_pids(store_pid *pids)
+static void all_partition_ids(store_partition_id *partition_ids)
 {
-    for (store_pid i = 0; i < CONTRACT_PARTITIONS; i++)
-        pids[i] = i;
+    for (store_partition_id i = 0; i < CONTRACT_PARTITIONS; i++)
+        partition_ids[i] = i;
 }
 
 static uint64_t timeline_of(struct contract_store *s, const char *name, uint64_t generation)
@@ -21,15 +21,15 @@ static void free_partitions_are_won(void **state)
 {
     struct contract_store s;
     struct contract_request q;
-    store_pid pids[CONTRACT_PARTITIONS];
-    all_pids(pids);
+    store_partition_id partition_ids[CONTRACT_PARTITIONS];
+    all_partition_ids(partition_ids);
     bed_open(&s, *state);
     contract_must_register(&s, "a", 7);
     uint64_t first = (timeline_of(&s, "a", 1) << 40) + 1;
-    assert_int_equal(contract_claim(&s, &q, "a", 1, pids, CONTRACT_PARTITIONS), 0);
+    assert_int_equal(contract_claim(&s, &q, "a", 1, partition_ids, CONTRACT_PARTITIONS), 0);
     assert_int_equal(q.r.u.claim.claimed_n, CONTRACT_PARTITIONS);
-    for (store_pid i = 0; i < CONTRACT_PARTITIONS; i++) {
-        assert_int_equal(q.r.u.claim.claimed[i].pid, i);
+    for (store_partition_id i = 0; i < CONTRACT_PARTITIONS; i++) {
+        assert_int_equal(q.r.u.claim.claimed[i].partition_id, i);
         assert_true(q.r.u.claim.claimed[i].epoch == first);
         assert_int_equal(q.r.u.claim.claimed[i].epoch_prev, 0);
     }
@@ -37,7 +37,7 @@ static void free_partitions_are_won(void **state)
 
     assert_int_equal(contract_owners(&s, &q), 0);
     assert_int_equal(q.r.u.owners.owners_n, CONTRACT_PARTITIONS);
-    for (store_pid i = 0; i < CONTRACT_PARTITIONS; i++) {
+    for (store_partition_id i = 0; i < CONTRACT_PARTITIONS; i++) {
         assert_int_equal(q.r.u.owners.owners[i].node, 0);
         assert_int_equal(q.r.u.owners.owners[i].generation, 1);
         assert_true(q.r.u.owners.owners[i].epoch == first);
@@ -50,7 +50,7 @@ static void own_partitions_keep_their_epoch(void **state)
 {
     struct contract_store s;
     struct contract_request q;
-    store_pid first[] = {3, 9}, second[] = {3, 4, 9};
+    store_partition_id first[] = {3, 9}, second[] = {3, 4, 9};
     bed_open(&s, *state);
     contract_must_register(&s, "a", 7);
     assert_int_equal(contract_claim(&s, &q, "a", 1, first, 2), 0);
@@ -60,7 +60,7 @@ static void own_partitions_keep_their_epoch(void **state)
     assert_int_equal(q.r.u.claim.claimed_n, 3);
     for (size_t i = 0; i < 3; i++) {
         const struct store_claimed *won = &q.r.u.claim.claimed[i];
-        assert_int_equal(won->pid, second[i]);
+        assert_int_equal(won->partition_id, second[i]);
         assert_true(won->epoch == epoch); /* of 4 as well: it was at 0, like they were */
         assert_true(won->epoch_prev == (second[i] == 4 ? 0 : epoch));
     }
@@ -72,7 +72,7 @@ static void partitions_of_others_are_left_out(void **state)
 {
     struct contract_store s, t;
     struct contract_request q;
-    store_pid of_a[] = {1, 2, 7}, of_b[] = {0, 1, 2, 3, 7, 200};
+    store_partition_id of_a[] = {1, 2, 7}, of_b[] = {0, 1, 2, 3, 7, 200};
     bed_open(&s, *state);
     bed_open(&t, *state);
     contract_must_register(&s, "a", 7);
@@ -81,12 +81,12 @@ static void partitions_of_others_are_left_out(void **state)
     contract_free(&q);
     assert_int_equal(contract_claim(&t, &q, "b", 1, of_b, 6), 0);
     assert_int_equal(q.r.u.claim.claimed_n, 3);
-    assert_int_equal(q.r.u.claim.claimed[0].pid, 0);
-    assert_int_equal(q.r.u.claim.claimed[1].pid, 3);
-    assert_int_equal(q.r.u.claim.claimed[2].pid, 200);
+    assert_int_equal(q.r.u.claim.claimed[0].partition_id, 0);
+    assert_int_equal(q.r.u.claim.claimed[1].partition_id, 3);
+    assert_int_equal(q.r.u.claim.claimed[2].partition_id, 200);
     assert_int_equal(q.r.u.claim.missed_n, 3);
     for (size_t i = 0; i < 3; i++) {
-        assert_int_equal(q.r.u.claim.missed[i].pid, of_a[i]);
+        assert_int_equal(q.r.u.claim.missed[i].partition_id, of_a[i]);
         assert_int_equal(q.r.u.claim.missed[i].epoch, q.r.u.claim.claimed[0].epoch);
         assert_string_equal(q.r.u.claim.missed[i].owner, "a");
     }
@@ -113,8 +113,8 @@ static void partitions_of_a_leaver_are_free(void **state)
     uint64_t epoch = contract_must_claim(&s, "a", 1, 5);
     assert_int_equal(contract_leave(&s, &q, "a", 1), 0);
     contract_free(&q);
-    store_pid pid = 5;
-    assert_int_equal(contract_claim(&t, &q, "b", 1, &pid, 1), 0);
+    store_partition_id partition_id = 5;
+    assert_int_equal(contract_claim(&t, &q, "b", 1, &partition_id, 1), 0);
     assert_int_equal(q.r.u.claim.claimed_n, 1);
     assert_true(q.r.u.claim.claimed[0].epoch == epoch + 1);
     assert_true(q.r.u.claim.claimed[0].epoch_prev == epoch);
@@ -144,18 +144,18 @@ static void claims_without_a_lease_are_fenced(void **state)
 {
     struct contract_store s;
     struct contract_request q;
-    store_pid pid = 5;
+    store_partition_id partition_id = 5;
     bed_open(&s, *state);
-    assert_int_equal(contract_claim(&s, &q, "a", 1, &pid, 1), TROUPE_EFENCED);
+    assert_int_equal(contract_claim(&s, &q, "a", 1, &partition_id, 1), TROUPE_EFENCED);
     contract_free(&q);
     contract_must_register(&s, "a", 7);
-    assert_int_equal(contract_claim(&s, &q, "a", 2, &pid, 1), TROUPE_EFENCED);
+    assert_int_equal(contract_claim(&s, &q, "a", 2, &partition_id, 1), TROUPE_EFENCED);
     contract_free(&q);
-    assert_int_equal(contract_claim(&s, &q, "b", 1, &pid, 1), TROUPE_EFENCED);
+    assert_int_equal(contract_claim(&s, &q, "b", 1, &partition_id, 1), TROUPE_EFENCED);
     contract_free(&q);
     assert_int_equal(contract_leave(&s, &q, "a", 1), 0);
     contract_free(&q);
-    assert_int_equal(contract_claim(&s, &q, "a", 1, &pid, 1), TROUPE_EFENCED);
+    assert_int_equal(contract_claim(&s, &q, "a", 1, &partition_id, 1), TROUPE_EFENCED);
     contract_free(&q);
     assert_int_equal(contract_owners(&s, &q), 0);
     assert_int_equal(q.r.u.owners.owners[5].node, UINT32_MAX);
@@ -168,8 +168,8 @@ static void strange_claims(void **state)
 {
     struct contract_store s;
     struct contract_request q;
-    store_pid beyond[] = {CONTRACT_PARTITIONS - 1, CONTRACT_PARTITIONS, UINT32_MAX};
-    store_pid unsorted[] = {2, 1}, twice[] = {2, 2};
+    store_partition_id beyond[] = {CONTRACT_PARTITIONS - 1, CONTRACT_PARTITIONS, UINT32_MAX};
+    store_partition_id unsorted[] = {2, 1}, twice[] = {2, 2};
     bed_open(&s, *state);
     contract_must_register(&s, "a", 7);
     assert_int_equal(contract_claim(&s, &q, "a", 1, NULL, 0), 0);
@@ -191,14 +191,16 @@ static void racing_claims_have_one_winner(void **state)
     struct contract_store s[2];
     struct contract_request q[2], map;
     const char *names[] = {"a", "b"};
-    store_pid pids[CONTRACT_PARTITIONS];
-    all_pids(pids);
+    store_partition_id partition_ids[CONTRACT_PARTITIONS];
+    all_partition_ids(partition_ids);
     for (size_t i = 0; i < 2; i++) {
         bed_open(&s[i], *state);
         contract_must_register(&s[i], names[i], 7 + i);
         contract_init(&q[i], STORE_CLAIM);
-        q[i].r.u.claim = (struct store_claim){
-            .name = names[i], .generation = 1, .pids = pids, .pids_n = CONTRACT_PARTITIONS};
+        q[i].r.u.claim = (struct store_claim){.name = names[i],
+                                              .generation = 1,
+                                              .partition_ids = partition_ids,
+                                              .partition_ids_n = CONTRACT_PARTITIONS};
     }
     for (size_t i = 0; i < 2; i++)
         contract_submit(&s[i], &q[i]);
@@ -213,7 +215,8 @@ static void racing_claims_have_one_winner(void **state)
         const struct store_claim *claim = &q[i].r.u.claim;
         won += claim->claimed_n;
         for (size_t k = 0; k < claim->claimed_n; k++) {
-            const struct store_owner *owner = &map.r.u.owners.owners[claim->claimed[k].pid];
+            const struct store_owner *owner =
+                &map.r.u.owners.owners[claim->claimed[k].partition_id];
             assert_string_equal(map.r.u.owners.nodes[owner->node].name, names[i]);
             assert_true(owner->epoch == claim->claimed[k].epoch);
         }

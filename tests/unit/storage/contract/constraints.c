@@ -14,7 +14,7 @@ static void add(uint16_t group, const char *kind, const char *id, uint64_t versi
                 const char *json)
 {
     struct store_row row = rig_row_of(id, version, json);
-    row.key.pid = 0;
+    row.key.partition_id = 0;
     row.key.kind = troupe_bytes_of(kind);
     commit_add(&c, group, RUN_A, row);
 }
@@ -61,7 +61,7 @@ static void each_constraint_refuses_its_group_by_name(void **state)
         expect_refusal(4, STORE_GROUP_REFUSED, "lonely", fixture->deferred);
         assert_true(count("true") == 3 && count("id IN ('a0', 'first', 'z0')") == 3);
     }
-    assert_int_equal(rig_behind(rig.pids, CONTRACT_PARTITIONS)->kinds_n, 0);
+    assert_int_equal(rig_behind(rig.partition_ids, CONTRACT_PARTITIONS)->kinds_n, 0);
     commit_reset(&c);
 }
 

@@ -2,7 +2,7 @@
  * PostgreSQL, so related cases share a test. */
 #include "tests/unit/storage/contract/entries_rig.h"
 
-enum { PID = 5, OTHER_PID = 6 };
+enum { PARTITION_ID = 5, OTHER_PARTITION_ID = 6 };
 enum outcome { APPLIED, SKIPPED, FENCED, GAP };
 
 #define B(literal) troupe_bytes(literal, sizeof(literal) - 1)
@@ -17,8 +17,8 @@ static void start(void **state)
 {
     bed_open(&s, *state);
     contract_must_register(&s, "a", 1);
-    epoch = contract_must_claim(&s, "a", 1, PID);
-    assert_int_equal(contract_must_claim(&s, "a", 1, OTHER_PID), epoch);
+    epoch = contract_must_claim(&s, "a", 1, PARTITION_ID);
+    assert_int_equal(contract_must_claim(&s, "a", 1, OTHER_PARTITION_ID), epoch);
     contract_init(&q, STORE_OWNERS);
     arena_init(&arena, 0, 0);
 }
@@ -61,7 +61,7 @@ static void settle(struct section_collection *c)
 
 static struct store_row row_of(const char *id, uint64_t version, const struct section_collection *c)
 {
-    struct store_row row = contract_row(PID, id, epoch, version, "");
+    struct store_row row = contract_row(PARTITION_ID, id, epoch, version, "");
     row.envelope = contract_section(&arena, c, c != NULL);
     return row;
 }
@@ -85,13 +85,13 @@ static enum outcome save(struct store_row row, bool rescue)
 static void assert_stored(const char *id, struct troupe_bytes dedup)
 {
     contract_free(&q);
-    assert_true(contract_must_load(&s, &q, PID, id));
+    assert_true(contract_must_load(&s, &q, PARTITION_ID, id));
     assert_true(troupe_bytes_equal(q.r.u.load.rows[0].envelope, dedup));
 }
 
 static struct store_range all_of(uint64_t number)
 {
-    return (struct store_range){.pid = PID,
+    return (struct store_range){.partition_id = PARTITION_ID,
                                 .number = number,
                                 .limit = ENTRIES_READ_MAX,
                                 .bytes_max = ENTRIES_READ_BYTES_MAX};
@@ -116,13 +116,13 @@ static const char *show(uint64_t number)
 }
 
 /* Reaps two entries at a time until nothing is left, and returns how many there were. */
-static size_t reap(bool for_purge, store_pid pid)
+static size_t reap(bool for_purge, store_partition_id partition_id)
 {
     size_t removed_n = 0;
     for (int i = 0; i == 0 || q.r.u.reap.more; i++) {
         assert_true(i < 20);
         begin(STORE_REAP)->u.reap =
-            (struct store_reap){.limit = 2, .for_purge = for_purge, .pid = pid};
+            (struct store_reap){.limit = 2, .for_purge = for_purge, .partition_id = partition_id};
         must_run();
         assert_true(q.r.u.reap.removed_n <= 2);
         removed_n += q.r.u.reap.removed_n;
@@ -162,7 +162,7 @@ static void check_a_gap_stops_all_of_its_row_and_no_other(void)
 {
     struct section_collection two[] = {*table(11, 0, "good"), *table(12, 3, "bad")};
     struct store_row rows[] = {row_of("a", 1, table(10, 0, "a")), row_of("b", 1, NULL),
-                               contract_row(PID, "c", epoch, 1, "plain"),
+                               contract_row(PARTITION_ID, "c", epoch, 1, "plain"),
                                row_of("d", 1, table(13, 0, "d"))};
     two[1].name = B("u");
     rows[1].envelope = contract_section(&arena, two, 2);
@@ -175,9 +175,11 @@ static void check_a_gap_stops_all_of_its_row_and_no_other(void)
     assert_string_equal(show(11), "0");
     assert_string_equal(show(13), "1 d");
     contract_free(&q);
-    assert_false(contract_must_load(&s, &q, PID, "b"));
-    begin(STORE_WAKES)->u.wakes =
-        (struct store_wakes){.pids = &rows[1].key.pid, .pids_n = 1, .until_ms = 9, .rows_max = 9};
+    assert_false(contract_must_load(&s, &q, PARTITION_ID, "b"));
+    begin(STORE_WAKES)->u.wakes = (struct store_wakes){.partition_ids = &rows[1].key.partition_id,
+                                                       .partition_ids_n = 1,
+                                                       .until_ms = 9,
+                                                       .rows_max = 9};
     must_run();
     assert_int_equal(q.r.u.wakes.rows_n, 0);
 }
@@ -259,7 +261,7 @@ static void random_ranges_match_a_model(void **state)
     start(state);
     struct store_row neighbors[] = {row_of("y", 1, table(INT64_MAX - 1, 0, "y")),
                                     row_of("z", 1, table(INT64_MAX, 0, "z"))};
-    neighbors[1].key.pid = OTHER_PID;
+    neighbors[1].key.partition_id = OTHER_PARTITION_ID;
     assert_int_equal(save_rows(neighbors, 2, false)->applied, 2);
     for (uint64_t version = 1; version <= 12; version++) {
         for (size_t k = draw(2); k < KEYS_N; k += 1 + draw(2)) {
@@ -298,8 +300,11 @@ static void random_ranges_match_a_model(void **state)
 
 static uint32_t purge(const char *id, uint64_t at_epoch)
 {
-    begin(STORE_PURGE)->u.purge = (struct store_purge){
-        .name = "a", .generation = 1, .epoch = at_epoch, .key = {PID, B("k"), troupe_bytes_of(id)}};
+    begin(STORE_PURGE)->u.purge =
+        (struct store_purge){.name = "a",
+                             .generation = 1,
+                             .epoch = at_epoch,
+                             .key = {PARTITION_ID, B("k"), troupe_bytes_of(id)}};
     must_run();
     return q.r.u.purge.collections_n;
 }
@@ -309,14 +314,14 @@ static void check_trim_and_purge(void)
     contract_save_sample(&s, epoch, "x");
     assert_string_equal(show(3), "1 old");
     assert_string_equal(show(4), "0");
-    assert_int_equal(reap(true, OTHER_PID), 0);
-    assert_int_equal(reap(true, PID), 1);
+    assert_int_equal(reap(true, OTHER_PARTITION_ID), 0);
+    assert_int_equal(reap(true, PARTITION_ID), 1);
     assert_int_equal(reap(false, 0), 1);
     assert_int_equal(purge("x", epoch + 1), 0);
     assert_string_equal(show(2), "2 new");
     assert_int_equal(purge("x", epoch), 3);
     assert_string_equal(show(2), "0");
-    assert_int_equal(reap(true, PID), 4);
+    assert_int_equal(reap(true, PARTITION_ID), 4);
 }
 
 static void check_repeated_trims(void)
@@ -349,7 +354,7 @@ static void check_clear_and_delete(void)
 
     tombstone.version = 5;
     assert_int_equal(save(tombstone, true), APPLIED);
-    struct store_key keys[] = {{PID, B("k"), B("log")}, tombstone.key};
+    struct store_key keys[] = {{PARTITION_ID, B("k"), B("log")}, tombstone.key};
     begin(STORE_SWEEP)->u.sweep = (struct store_sweep){.keys = keys, .keys_n = 2};
     must_run();
     assert_int_equal(q.r.u.sweep.removed_n, 1);
@@ -398,7 +403,7 @@ static void only_garbage_is_reaped(void **state)
     start(state);
     contract_open(&other, bed->fixture, bed->url, "other", CONTRACT_PARTITIONS);
     contract_must_register(&other, "a", 1);
-    contract_save_sample(&other, contract_must_claim(&other, "a", 1, PID), "x");
+    contract_save_sample(&other, contract_must_claim(&other, "a", 1, PARTITION_ID), "x");
     assert_string_equal(show(1), "0");
     assert_int_equal(reap(false, 0), 0);
     check_trim_and_purge();

@@ -5,10 +5,11 @@
 
 #include "tests/unit/storage/contract/parts.h"
 
-static void assert_not_saved(struct contract_store *s, store_pid pid, const char *id)
+static void assert_not_saved(struct contract_store *s, store_partition_id partition_id,
+                             const char *id)
 {
     struct contract_request q;
-    assert_false(contract_must_load(s, &q, pid, id));
+    assert_false(contract_must_load(s, &q, partition_id, id));
     contract_free(&q);
 }
 
@@ -112,7 +113,7 @@ static void bad_names_and_counts_are_invalid(void **state)
     q.r.u.reg = (struct store_register){.name = "a", .gossip = long_addr};
     assert_int_equal(contract_do(&s, &q), TROUPE_EINVAL);
     contract_free(&q);
-    struct store_key key = {.pid = 1};
+    struct store_key key = {.partition_id = 1};
     assert_int_equal(contract_load(&s, &q, &key, STORE_KEYS_MAX + 1), TROUPE_EINVAL);
     contract_free(&q);
     assert_int_equal(contract_save(&s, &q, "a", 1, NULL, STORE_ROWS_MAX + 1), TROUPE_EINVAL);
@@ -164,13 +165,15 @@ static void answers_too_large_for_the_arena_fail(void **state)
     assert_int_equal(contract_do(&s, &q), TROUPE_ENOMEM);
     contract_free(&q);
 
-    store_pid pids[CONTRACT_PARTITIONS];
-    for (store_pid i = 0; i < CONTRACT_PARTITIONS; i++)
-        pids[i] = i;
+    store_partition_id partition_ids[CONTRACT_PARTITIONS];
+    for (store_partition_id i = 0; i < CONTRACT_PARTITIONS; i++)
+        partition_ids[i] = i;
     contract_init(&q, STORE_CLAIM);
     arena_init(&q.arena, 1024, 1024);
-    q.r.u.claim = (struct store_claim){
-        .name = "a", .generation = 1, .pids = pids, .pids_n = CONTRACT_PARTITIONS};
+    q.r.u.claim = (struct store_claim){.name = "a",
+                                       .generation = 1,
+                                       .partition_ids = partition_ids,
+                                       .partition_ids_n = CONTRACT_PARTITIONS};
     assert_int_equal(contract_do(&s, &q), TROUPE_ENOMEM);
     contract_free(&q);
     assert_int_equal(contract_owners(&s, &q), 0);
@@ -195,8 +198,9 @@ static void saves_in_flight_keep_their_own_outcomes(void **state)
     for (size_t i = 0; i < MANY; i++) {
         snprintf(names[i], sizeof names[i], "%zu", i);
         rows[i][0] = contract_row(5, names[i], epoch, 1 + i, names[i]);
-        rows[i][1] = i % 4 == 1 ? contract_row(5, "newer", epoch, 8, "old")
-                                : contract_row((store_pid)(100 + i), "x", epoch, 1, "not ours");
+        rows[i][1] = i % 4 == 1
+                         ? contract_row(5, "newer", epoch, 8, "old")
+                         : contract_row((store_partition_id)(100 + i), "x", epoch, 1, "not ours");
         rows[i][2] = rows[i][0];
         contract_init(&q[i], STORE_SAVE);
         q[i].r.u.save = (struct store_save){.name = "a", .generation = 1, .rows = rows[i]};

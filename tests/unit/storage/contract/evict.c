@@ -39,8 +39,8 @@ static void expired_runs_are_evicted(void **state)
 
     assert_int_equal(contract_renew(&t, &q, "b", 1), TROUPE_EFENCED);
     contract_free(&q);
-    store_pid pid = 6;
-    assert_int_equal(contract_claim(&t, &q, "b", 1, &pid, 1), TROUPE_EFENCED);
+    store_partition_id partition_id = 6;
+    assert_int_equal(contract_claim(&t, &q, "b", 1, &partition_id, 1), TROUPE_EFENCED);
     contract_free(&q);
     struct store_node a = {.name = "a", .generation = 1};
     assert_int_equal(contract_evict(&t, &q, "b", 1, &a), TROUPE_EFENCED);

@@ -12,11 +12,11 @@ static uint64_t now_ms(void)
     return (uint64_t)now.tv_sec * 1000 + (uint64_t)now.tv_nsec / 1000000;
 }
 
-static void assert_last(struct contract_store *s, store_pid pid, uint64_t epoch, const char *owner,
-                        const char *previous, enum store_cause cause)
+static void assert_last(struct contract_store *s, store_partition_id partition_id, uint64_t epoch,
+                        const char *owner, const char *previous, enum store_cause cause)
 {
     struct contract_request q;
-    assert_int_equal(contract_history(s, &q, pid), 0);
+    assert_int_equal(contract_history(s, &q, partition_id), 0);
     assert_true(q.r.u.history.changes_n > 0);
     const struct store_change *last = &q.r.u.history.changes[0];
     assert_true(last->epoch == epoch);
@@ -40,7 +40,7 @@ static uint64_t transfer(struct contract_store *s, const char *name, uint64_t ge
                          uint64_t epoch)
 {
     struct contract_request q;
-    struct store_move move = {.pid = 5, .epoch = epoch};
+    struct store_move move = {.partition_id = 5, .epoch = epoch};
     contract_init(&q, STORE_TRANSFER);
     q.r.u.transfer = (struct store_transfer){.name = name,
                                              .generation = generation,
@@ -126,7 +126,7 @@ static void what_changes_nothing_is_not_in_it(void **state)
 {
     struct contract_store s;
     struct contract_request q;
-    store_pid pids[] = {4, 5, 6};
+    store_partition_id partition_ids[] = {4, 5, 6};
     bed_open(&s, *state);
     assert_int_equal(contract_history(&s, &q, 5), 0); /* not even a cluster */
     assert_int_equal(q.r.u.history.changes_n, 0);
@@ -135,27 +135,27 @@ static void what_changes_nothing_is_not_in_it(void **state)
     contract_must_register(&s, "b", 2);
     uint64_t e = contract_must_claim(&s, "a", 1, 5);
     contract_must_claim(&s, "a", 1, 5);
-    assert_int_equal(contract_claim(&s, &q, "b", 1, pids, 3), 0);
+    assert_int_equal(contract_claim(&s, &q, "b", 1, partition_ids, 3), 0);
     contract_free(&q);
     for (int i = 0; i < 2; i++)
         transfer(&s, "a", 1, "b", 1, STORE_CAUSE_JOIN, e);
-    struct store_move move = {.pid = 5, .epoch = e};
+    struct store_move move = {.partition_id = 5, .epoch = e};
     assert_int_equal(contract_transfer(&s, &q, "a", 1, "nobody", 1, &move, 1), 0);
     contract_free(&q);
     static const size_t want[] = {0, 1, 2, 1, 0};
-    for (store_pid pid = 3; pid < 8; pid++) {
-        assert_int_equal(contract_history(&s, &q, pid), 0);
-        assert_int_equal(q.r.u.history.changes_n, want[pid - 3]);
+    for (store_partition_id partition_id = 3; partition_id < 8; partition_id++) {
+        assert_int_equal(contract_history(&s, &q, partition_id), 0);
+        assert_int_equal(q.r.u.history.changes_n, want[partition_id - 3]);
         contract_free(&q);
     }
-    const store_pid beyond[] = {CONTRACT_PARTITIONS, INT32_MAX, UINT32_MAX};
+    const store_partition_id beyond[] = {CONTRACT_PARTITIONS, INT32_MAX, UINT32_MAX};
     for (size_t i = 0; i < 3; i++) {
         assert_int_equal(contract_history(&s, &q, beyond[i]), 0);
         assert_int_equal(q.r.u.history.changes_n, 0);
         contract_free(&q);
     }
     contract_init(&q, STORE_HISTORY);
-    q.r.u.history.pid = 5;
+    q.r.u.history.partition_id = 5;
     arena_init(&q.arena, 16, 16);
     assert_int_equal(contract_do(&s, &q), TROUPE_ENOMEM);
     contract_free(&q);

@@ -1,7 +1,7 @@
 /* The contract of HOLD, and of claims and transfers of partitions that have a hold. */
 #include "tests/unit/storage/contract/parts.h"
 
-enum { PID = 5, MANY = 4096 };
+enum { PARTITION_ID = 5, MANY = 4096 };
 
 /* The runs "a", "b" and "c" are active, and "a" owns PID. */
 static struct contract_store s;
@@ -14,7 +14,7 @@ static void start(void **state)
     contract_must_register(&s, "a", 1);
     contract_must_register(&s, "b", 2);
     contract_must_register(&s, "c", 3);
-    epoch = contract_must_claim(&s, "a", 1, PID);
+    epoch = contract_must_claim(&s, "a", 1, PARTITION_ID);
     contract_init(&q, STORE_OWNERS);
 }
 
@@ -40,7 +40,7 @@ static void must_run(void)
 /* Asks for PID at `epoch`. Returns `done`, or the error. */
 static int hold(const char *name, enum store_hold_what what)
 {
-    struct store_held one = {PID, epoch};
+    struct store_held one = {PARTITION_ID, epoch};
     begin(STORE_HOLD)->u.hold =
         (struct store_hold){.name = name, .what = what, .partitions = &one, .partitions_n = 1};
     return contract_do(&s, &q) == 0 ? q.r.u.hold.done[0] : q.r.error;
@@ -54,9 +54,12 @@ static void end_run(const char *name)
 
 static const struct store_claim *claim(const char *name, uint64_t generation, bool impatient)
 {
-    static const store_pid pid = PID;
-    begin(STORE_CLAIM)->u.claim = (struct store_claim){
-        .name = name, .generation = generation, .pids = &pid, .pids_n = 1, .impatient = impatient};
+    static const store_partition_id partition_id = PARTITION_ID;
+    begin(STORE_CLAIM)->u.claim = (struct store_claim){.name = name,
+                                                       .generation = generation,
+                                                       .partition_ids = &partition_id,
+                                                       .partition_ids_n = 1,
+                                                       .impatient = impatient};
     must_run();
     return &q.r.u.claim;
 }
@@ -73,7 +76,7 @@ static uint64_t awaited_hold(const char *name, uint64_t generation)
 {
     const struct store_claim *waits = claim(name, generation, false);
     assert_true(waits->claimed_n == 0 && waits->missed_n == 0 && waits->awaited_n == 1);
-    assert_true(waits->awaited[0].pid == PID && waits->awaited[0].epoch == epoch);
+    assert_true(waits->awaited[0].partition_id == PARTITION_ID && waits->awaited[0].epoch == epoch);
     assert_string_equal(waits->awaited[0].owner, "a");
     assert_int_not_equal(waits->awaited[0].hold, 0);
     return waits->awaited[0].hold;
@@ -144,8 +147,8 @@ static void a_transfer_removes_the_hold(void **state)
     start(state);
     assert_int_equal(hold("a", STORE_HOLD_BEGIN), 1);
     contract_free(&q);
-    assert_int_equal(contract_transfer(&s, &q, "a", 1, "b", 1, &(struct store_move){PID, epoch}, 1),
-                     0);
+    assert_int_equal(
+        contract_transfer(&s, &q, "a", 1, "b", 1, &(struct store_move){PARTITION_ID, epoch}, 1), 0);
     end_run("b");
     assert_c_wins(false);
     finish();
@@ -153,30 +156,33 @@ static void a_transfer_removes_the_hold(void **state)
 
 static void each_of_many_partitions_has_its_answer(void **state)
 {
-    static store_pid pids[MANY];
+    static store_partition_id partition_ids[MANY];
     static struct store_held all[MANY + 1];
     contract_open(&s, ((struct contract_bed *)*state)->fixture,
                   ((struct contract_bed *)*state)->url, "c", MANY);
     contract_must_register(&s, "a", 1);
     contract_must_register(&s, "b", 2);
-    for (store_pid pid = 0; pid < MANY; pid++)
-        pids[pid] = pid;
-    assert_int_equal(contract_claim(&s, &q, "a", 1, pids, MANY), 0);
-    for (store_pid pid = 0; pid <= MANY; pid++)
-        all[pid] = (struct store_held){pid, q.r.u.claim.claimed[0].epoch + pid % 2};
+    for (store_partition_id partition_id = 0; partition_id < MANY; partition_id++)
+        partition_ids[partition_id] = partition_id;
+    assert_int_equal(contract_claim(&s, &q, "a", 1, partition_ids, MANY), 0);
+    for (store_partition_id partition_id = 0; partition_id <= MANY; partition_id++)
+        all[partition_id] =
+            (struct store_held){partition_id, q.r.u.claim.claimed[0].epoch + partition_id % 2};
     begin(STORE_HOLD)->u.hold = (struct store_hold){
         .name = "a", .what = STORE_HOLD_BEGIN, .partitions = all, .partitions_n = MANY + 1};
     must_run();
-    for (store_pid pid = 0; pid <= MANY; pid++)
-        assert_int_equal(q.r.u.hold.done[pid], pid % 2 == 0 && pid < MANY);
+    for (store_partition_id partition_id = 0; partition_id <= MANY; partition_id++)
+        assert_int_equal(q.r.u.hold.done[partition_id],
+                         partition_id % 2 == 0 && partition_id < MANY);
     q.r.u.hold.partitions_n = 0;
     must_run();
     end_run("a");
     contract_free(&q);
-    assert_int_equal(contract_claim(&s, &q, "b", 1, pids, MANY), 0);
+    assert_int_equal(contract_claim(&s, &q, "b", 1, partition_ids, MANY), 0);
     assert_true(q.r.u.claim.claimed_n == MANY / 2 && q.r.u.claim.awaited_n == MANY / 2);
-    for (store_pid i = 0; i < MANY / 2; i++)
-        assert_true(q.r.u.claim.awaited[i].pid == 2 * i && q.r.u.claim.claimed[i].pid == 2 * i + 1);
+    for (store_partition_id i = 0; i < MANY / 2; i++)
+        assert_true(q.r.u.claim.awaited[i].partition_id == 2 * i &&
+                    q.r.u.claim.claimed[i].partition_id == 2 * i + 1);
     finish();
 }
 

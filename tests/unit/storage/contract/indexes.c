@@ -49,7 +49,7 @@ static void index_rows_follow_saves_rescues_and_purges(void **state)
         index_rig_run(&rig);
     }
     EXPECT("y:f", "e");
-    row = contract_row(RIG_PID, "y", rig.epoch, 2, "");
+    row = contract_row(RIG_PARTITION_ID, "y", rig.epoch, 2, "");
     row.deleted = row.index_changed = true;
     index_rig_save(&rig, &row, 1);
     EXPECT("", "f");
@@ -79,7 +79,7 @@ static void only_written_rows_change_an_index(void **state)
         index_rig_row(&rig, "fenced", 1, "b"), index_rig_row(&rig, "gap", 1, "c"),
         index_rig_row(&rig, "base", 9, "d"), index_rig_row(&rig, "new", 1, "e"),
         index_rig_row(&rig, "old", 4, "f")};
-    rows[0].key.pid--;
+    rows[0].key.partition_id--;
     add_log(&rows[1], 7);
     rows[2].base.version = 8;
     add_log(&rows[3], 0);
@@ -157,16 +157,18 @@ static void send_built(const struct store_index_built *built)
 
 static void a_build_ends_when_all_owners_have_reported(void **state)
 {
-    store_pid pids[CONTRACT_PARTITIONS];
+    store_partition_id partition_ids[CONTRACT_PARTITIONS];
     uint64_t epochs[CONTRACT_PARTITIONS];
-    struct store_index_built built = {"a", 2, RIG_INDEX, 7, pids, epochs, CONTRACT_PARTITIONS, 0};
+    struct store_index_built built = {"a",           2,      RIG_INDEX,           7,
+                                      partition_ids, epochs, CONTRACT_PARTITIONS, 0};
     start(state);
-    for (store_pid pid = 0; pid < CONTRACT_PARTITIONS; pid++) {
-        pids[pid] = pid;
-        epochs[pid] = rig.epoch + (pid == 9);
+    for (store_partition_id partition_id = 0; partition_id < CONTRACT_PARTITIONS; partition_id++) {
+        partition_ids[partition_id] = partition_id;
+        epochs[partition_id] = rig.epoch + (partition_id == 9);
     }
     contract_free(&rig.q);
-    assert_int_equal(contract_claim(&rig.store, &rig.q, "a", 1, pids, CONTRACT_PARTITIONS), 0);
+    assert_int_equal(contract_claim(&rig.store, &rig.q, "a", 1, partition_ids, CONTRACT_PARTITIONS),
+                     0);
     struct store_index_change change = {RIG_INDEX, STORE_INDEX_REFRESH, 7};
     index_rig_request(&rig, STORE_KINDS)->u.kinds = (struct store_kinds){
         .name = "a", .generation = 1, .was = "other", .is = "", .indexes = &change, .indexes_n = 1};
@@ -216,34 +218,37 @@ static const char *scan_all(struct store_index_scan scan)
         index_rig_run(&rig);
         scan = rig.q.r.u.index_scan;
         for (size_t i = 0; i < scan.keys_n; i++)
-            text =
-                arena_printf(&rig.arena, "%s%u%c", text, scan.keys[i].pid, scan.keys[i].id.data[0]);
+            text = arena_printf(&rig.arena, "%s%u%c", text, scan.keys[i].partition_id,
+                                scan.keys[i].id.data[0]);
         text = arena_printf(&rig.arena, "%s|", text);
         scan.after = scan.last;
         scan.after.id = arena_copy(&rig.arena, scan.last.id); /* the next request frees it */
-        for (; scan.pids_n > 0 && scan.pids[0] < scan.after.pid; scan.pids_n--)
-            scan.pids++;
+        for (; scan.partition_ids_n > 0 && scan.partition_ids[0] < scan.after.partition_id;
+             scan.partition_ids_n--)
+            scan.partition_ids++;
     } while (scan.more);
     return text;
 }
 
 static void scans_list_entities_and_placeholders(void **state)
 {
-    static const store_pid pids[] = {2, RIG_PID, 7};
+    static const store_partition_id partition_ids[] = {2, RIG_PARTITION_ID, 7};
     start(state);
     struct store_row rows[] = {
         index_rig_row(&rig, "a", 1, "?"),   index_rig_row(&rig, "b", 1, "?"),
         index_rig_row(&rig, "c", 1, ""),    index_rig_row(&rig, "d", 1, ""),
         index_rig_row(&rig, "e", 1, "~ a"), index_rig_row(&rig, "f", 1, "?")};
-    for (store_pid i = 0; i < 2; i++) {
-        rows[i].key.pid = 6 + i;
+    for (store_partition_id i = 0; i < 2; i++) {
+        rows[i].key.partition_id = 6 + i;
         rows[i].epoch = contract_must_claim(&rig.store, "a", 1, 6 + i);
     }
     rows[2].key.kind = troupe_bytes_of("kk");
     rows[3].deleted = true;
     rows[3].state.len = 0;
     assert_int_equal(index_rig_save(&rig, rows, 6)->applied, 6);
-    assert_string_equal(scan_all((struct store_index_scan){.pids = pids, .pids_n = 3}), "5e|5f7b|");
+    assert_string_equal(
+        scan_all((struct store_index_scan){.partition_ids = partition_ids, .partition_ids_n = 3}),
+        "5e|5f7b|");
     assert_string_equal(scan_all((struct store_index_scan){.what = STORE_SCAN_MISSING}),
                         "6a7b|5f|");
     assert_string_equal(scan_all((struct store_index_scan){.what = STORE_SCAN_STALE}), "5e|");

@@ -8,7 +8,7 @@ void index_rig_start(struct index_rig *rig)
     arena_init(&rig->arena, 0, 0);
     contract_init(&rig->q, STORE_OWNERS);
     contract_must_register(&rig->store, "a", 1);
-    rig->epoch = contract_must_claim(&rig->store, "a", 1, RIG_PID);
+    rig->epoch = contract_must_claim(&rig->store, "a", 1, RIG_PARTITION_ID);
     rig->cursor.len = 0;
     assert_string_equal(index_rig_changes(rig), "");
 }
@@ -37,7 +37,7 @@ struct store_row index_rig_row_of(struct index_rig *rig, const char *id, uint64_
                                   const struct index_row *rows, size_t n)
 {
     uint8_t set[INDEX_SET_BYTES_MAX];
-    struct store_row row = contract_row(RIG_PID, id, rig->epoch, version, "state");
+    struct store_row row = contract_row(RIG_PARTITION_ID, id, rig->epoch, version, "state");
     size_t len = n == 0 ? 0 : (size_t)(index_set_put(set, RIG_INDEX, 1, rows, n) - set);
     row.envelope =
         envelope_write(&(struct envelope){.index_set = troupe_bytes(set, len)}, &rig->arena);

@@ -7,9 +7,9 @@
 #include "tests/unit/storage/contract/parts.h"
 
 #define RIG_INDEX ((uint64_t)INT64_MAX - 1)
-enum { RIG_PID = 5 };
+enum { RIG_PARTITION_ID = 5 };
 
-/* Run 1 of "a" owns RIG_PID at `epoch`. */
+/* Run 1 of "a" owns RIG_PARTITION_ID at `epoch`. */
 struct index_rig {
     struct contract_store store;
     struct contract_request q; /* the latest request */

@@ -11,11 +11,11 @@ enum { PAGES_MAX = 2000, TEXT_BYTES = 4096, DAY_MS = 86400000 };
  */
 static uint64_t open_with_some(struct contract_store *s, void **state)
 {
-    static const store_pid pids[] = {0, 1, 255};
+    static const store_partition_id partition_ids[] = {0, 1, 255};
     struct contract_request q;
     bed_open(s, *state);
     contract_must_register(s, "a", 7);
-    assert_int_equal(contract_claim(s, &q, "a", 1, pids, 3), 0);
+    assert_int_equal(contract_claim(s, &q, "a", 1, partition_ids, 3), 0);
     uint64_t epoch = q.r.u.claim.claimed[0].epoch;
     contract_free(&q);
     return epoch;
@@ -29,12 +29,12 @@ static int list(struct contract_store *s, struct contract_request *q,
     return contract_do(s, q);
 }
 
-/* "pid/kind/id:version=bytes" */
+/* "partition/kind/id:version=bytes" */
 static void add_text(char text[TEXT_BYTES], const struct store_listed *row)
 {
     size_t len = strlen(text);
     snprintf(text + len, TEXT_BYTES - len, "%s%u/%.*s/%.*s:%llu=%u", len == 0 ? "" : " ",
-             row->key.pid, (int)row->key.kind.len, (const char *)row->key.kind.data,
+             row->key.partition_id, (int)row->key.kind.len, (const char *)row->key.kind.data,
              (int)row->key.id.len, (const char *)row->key.id.data, (unsigned long long)row->version,
              row->state_bytes);
 }
@@ -73,10 +73,10 @@ static void assert_listed(struct contract_store *s, struct store_list question, 
     }
 }
 
-static struct store_row row_of(const char *kind, store_pid pid, const char *id, uint64_t epoch,
-                               uint64_t version, const char *state)
+static struct store_row row_of(const char *kind, store_partition_id partition_id, const char *id,
+                               uint64_t epoch, uint64_t version, const char *state)
 {
-    struct store_row row = contract_row(pid, id, epoch, version, state);
+    struct store_row row = contract_row(partition_id, id, epoch, version, state);
     row.key.kind = troupe_bytes_of(kind);
     return row;
 }
@@ -115,9 +115,9 @@ static void what_is_saved_is_listed(void **state)
     struct store_list behind = k;
     behind.after = (struct store_key){1, troupe_bytes_of("k"), troupe_bytes_of("a1")};
     assert_listed(&s, behind, "1/k/b:1=0 255/k/b:3=4");
-    behind.after = (struct store_key){.pid = 2};
+    behind.after = (struct store_key){.partition_id = 2};
     assert_listed(&s, behind, "255/k/b:3=4");
-    behind.after.pid = 4000000;
+    behind.after.partition_id = 4000000;
     assert_listed(&s, behind, "");
     contract_close(&s);
 }
@@ -129,7 +129,8 @@ static void a_row_tells_its_age(void **state)
     uint64_t epoch = open_with_some(&s, state);
     must_save(&s, row_of("k", 1, "a", epoch, 1, "x"));
     /* A slow scan can end its page at an earlier partition, so start at the row's own. */
-    assert_int_equal(list(&s, &q, &(struct store_list){.after = {.pid = 1}, .rows_max = 5}), 0);
+    assert_int_equal(
+        list(&s, &q, &(struct store_list){.after = {.partition_id = 1}, .rows_max = 5}), 0);
     assert_int_equal(q.r.u.list.rows_n, 1);
     assert_true(q.r.u.list.rows[0].age_ms < DAY_MS);
     assert_true(q.r.u.list.rows[0].saved_ms > 0);
@@ -141,14 +142,15 @@ static void a_row_tells_its_age(void **state)
 /* ---- purge ---- */
 
 static int purge(struct contract_store *s, struct contract_request *q, uint64_t epoch,
-                 store_pid pid, const char *id)
+                 store_partition_id partition_id, const char *id)
 {
     contract_init(q, STORE_PURGE);
-    q->r.u.purge = (struct store_purge){
-        .name = "a",
-        .generation = 1,
-        .epoch = epoch,
-        .key = {.pid = pid, .kind = troupe_bytes_of("k"), .id = troupe_bytes_of(id)}};
+    q->r.u.purge = (struct store_purge){.name = "a",
+                                        .generation = 1,
+                                        .epoch = epoch,
+                                        .key = {.partition_id = partition_id,
+                                                .kind = troupe_bytes_of("k"),
+                                                .id = troupe_bytes_of(id)}};
     return contract_do(s, q);
 }
 

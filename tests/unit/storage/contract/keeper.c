@@ -114,9 +114,9 @@ static void assert_kept(const char *id, bool by_tables, uint64_t version)
 
 static size_t wakes_n(const char *id)
 {
-    store_pid pid = rig_key_of(id).pid;
-    rig_begin(STORE_WAKES)->u.wakes =
-        (struct store_wakes){.pids = &pid, .pids_n = 1, .until_ms = 9000, .rows_max = 10};
+    store_partition_id partition_id = rig_key_of(id).partition_id;
+    rig_begin(STORE_WAKES)->u.wakes = (struct store_wakes){
+        .partition_ids = &partition_id, .partition_ids_n = 1, .until_ms = 9000, .rows_max = 10};
     rig_must_run();
     return rig.q.r.u.wakes.rows_n;
 }
@@ -164,7 +164,7 @@ static void a_take_with_a_state_for_the_tables_is_behind(void **state)
     struct store_row row = rig_row_of("x", 1, "{\"n\":2}");
     assert_int_equal(take_row(row, &seen), STORE_KEEPER_MOVED);
     assert_int_equal(rig_get("x"), 1);
-    const struct store_behind *b = rig_behind(rig.pids, CONTRACT_PARTITIONS);
+    const struct store_behind *b = rig_behind(rig.partition_ids, CONTRACT_PARTITIONS);
     assert_true(b->rows_n == 1 && b->rows[0].version == 1 && b->kinds[0].refused_n == 0);
     assert_int_equal(give_back("x", 1), STORE_KEEPER_BEHIND);
     rig_write_one(row);
@@ -314,7 +314,7 @@ static void without_out_a_give_back_must_discard(void **state)
     struct seen seen = look("x");
     assert_true(!rig.q.r.u.tables_read.writes && rig.q.r.u.tables_read.takes);
     assert_int_equal(take_row(rig_row_of("x", 1, "{\"n\":2}"), &seen), STORE_KEEPER_MOVED);
-    assert_int_equal(rig_behind(rig.pids, CONTRACT_PARTITIONS)->rows_n, 0);
+    assert_int_equal(rig_behind(rig.partition_ids, CONTRACT_PARTITIONS)->rows_n, 0);
     assert_int_equal(give_back("x", 1), STORE_KEEPER_BEHIND);
     assert_troupe_keeps("x", 1);
     assert_int_equal(give_row(tombstone("x", 2), 1, true), STORE_KEEPER_MOVED);
@@ -421,7 +421,7 @@ static void the_next_owner_gives_back_what_the_former_has_taken(void **state)
     assert_int_equal(contract_leave(&rig.s, &rig.q, "a", 1), 0);
     struct store_row last = tombstone("x", 2);
     struct store_keeper_move move = {.saved_version = 1};
-    last.epoch = contract_must_claim(&rig.s, "b", generation, last.key.pid);
+    last.epoch = contract_must_claim(&rig.s, "b", generation, last.key.partition_id);
     assert_int_equal(give_back("x", 1), STORE_KEEPER_FENCED);
     struct store_keeper *keeper = begin_move(look("x").revision, false, &last, &move, 1);
     keeper->name = "b";
@@ -546,7 +546,7 @@ static void a_rescue_undoes_no_give_back_and_takes_nothing(void **state)
     assert_int_equal(give_back("x", 1), STORE_KEEPER_MOVED);
     assert_int_equal(rescue(taken_row("x", 9)), 0);
     assert_tables_keep("x", 2);
-    assert_int_equal(rig_behind(rig.pids, CONTRACT_PARTITIONS)->rows_n, 0);
+    assert_int_equal(rig_behind(rig.partition_ids, CONTRACT_PARTITIONS)->rows_n, 0);
 }
 
 static void a_newer_rescued_row_is_behind(void **state)
@@ -554,16 +554,16 @@ static void a_newer_rescued_row_is_behind(void **state)
     start(state);
     assert_int_equal(take("x", 1), STORE_KEEPER_MOVED);
     assert_int_equal(rescue(taken_row("x", 1)), 1);
-    assert_int_equal(rig_behind(rig.pids, CONTRACT_PARTITIONS)->rows_n, 0);
+    assert_int_equal(rig_behind(rig.partition_ids, CONTRACT_PARTITIONS)->rows_n, 0);
     assert_int_equal(rescue(taken_row("x", 2)), 1);
-    const struct store_behind *behind = rig_behind(rig.pids, CONTRACT_PARTITIONS);
+    const struct store_behind *behind = rig_behind(rig.partition_ids, CONTRACT_PARTITIONS);
     assert_true(behind->rows_n == 1 && behind->rows[0].version == 2);
     assert_true(behind->kinds_n == 1 && behind->kinds[0].refused_n == 0);
     assert_int_equal(give_back("x", 2), STORE_KEEPER_BEHIND);
     rig_write_one(rig_row_of("x", 2, "{\"n\": 2}"));
     assert_int_equal(rig_get("x"), 2);
     assert_int_equal(rescue(tombstone("x", 3)), 1);
-    assert_true(rig_behind(rig.pids, CONTRACT_PARTITIONS)->rows[0].deleted);
+    assert_true(rig_behind(rig.partition_ids, CONTRACT_PARTITIONS)->rows[0].deleted);
     assert_int_equal(rescue(taken_row("x", 4)), 1); /* a deleted name is still Troupe's */
     assert_troupe_keeps("x", 4);
 }
@@ -573,7 +573,7 @@ static void without_in_a_new_entity_is_rescued(void **state)
     (void)state;
     rig_use_map(false);
     assert_int_equal(rescue(taken_row("x", 1)), 1);
-    assert_int_equal(rig_behind(rig.pids, CONTRACT_PARTITIONS)->rows_n, 1);
+    assert_int_equal(rig_behind(rig.partition_ids, CONTRACT_PARTITIONS)->rows_n, 1);
 }
 
 /* ---- lost takes ---- */
@@ -595,7 +595,7 @@ static bool save_taken(struct store_row row, const struct seen *seen, bool rescu
 
 static uint64_t count_conflicts(void)
 {
-    const struct store_behind *behind = rig_behind(rig.pids, CONTRACT_PARTITIONS);
+    const struct store_behind *behind = rig_behind(rig.partition_ids, CONTRACT_PARTITIONS);
     return behind->kinds_n == 0 ? 0 : behind->kinds[0].conflicts_n;
 }
 

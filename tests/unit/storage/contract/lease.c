@@ -35,10 +35,10 @@ static void first_register_makes_the_cluster(void **state)
     assert_int_equal(contract_owners(&s, &q), 0);
     assert_int_equal(q.r.u.owners.owners_n, CONTRACT_PARTITIONS);
     assert_int_equal(q.r.u.owners.nodes_n, 2);
-    for (size_t pid = 0; pid < CONTRACT_PARTITIONS; pid++) {
-        assert_int_equal(q.r.u.owners.owners[pid].node, UINT32_MAX);
-        assert_int_equal(q.r.u.owners.owners[pid].generation, 0);
-        assert_int_equal(q.r.u.owners.owners[pid].epoch, 0);
+    for (size_t partition_id = 0; partition_id < CONTRACT_PARTITIONS; partition_id++) {
+        assert_int_equal(q.r.u.owners.owners[partition_id].node, UINT32_MAX);
+        assert_int_equal(q.r.u.owners.owners[partition_id].generation, 0);
+        assert_int_equal(q.r.u.owners.owners[partition_id].epoch, 0);
     }
     contract_free(&q);
     contract_close(&s);
@@ -189,8 +189,8 @@ static void register_after_eviction_is_a_new_generation(void **state)
 
     assert_int_equal(contract_renew(&s, &q, "a", 1), TROUPE_EFENCED);
     contract_free(&q);
-    store_pid pid = 6;
-    assert_int_equal(contract_claim(&s, &q, "a", 1, &pid, 1), TROUPE_EFENCED);
+    store_partition_id partition_id = 6;
+    assert_int_equal(contract_claim(&s, &q, "a", 1, &partition_id, 1), TROUPE_EFENCED);
     contract_free(&q);
     assert_true(contract_must_claim(&s, "b", 1, 5) > epoch);
     assert_int_equal(contract_must_register(&s, "a", 7), 2);
@@ -410,8 +410,8 @@ static void expired_names_stay_held(void **state)
     assert_int_equal(contract_register(&s, &q, "b", 9), TROUPE_EBUSY);
     assert_true(q.r.u.reg.holder.expired);
     contract_free(&q);
-    store_pid pid = 5;
-    assert_int_equal(contract_claim(&s, &q, "a", 1, &pid, 1), 0);
+    store_partition_id partition_id = 5;
+    assert_int_equal(contract_claim(&s, &q, "a", 1, &partition_id, 1), 0);
     assert_int_equal(q.r.u.claim.claimed_n, 0); /* only an eviction frees it */
     contract_free(&q);
     assert_int_equal(contract_must_save(&s, "b", 1, contract_row(5, "x", epoch, 1, "mine")), 1);

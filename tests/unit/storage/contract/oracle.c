@@ -8,12 +8,12 @@
 
 enum {
     NODES = 3,
-    PIDS = 6,
+    PARTITION_IDS = 6,
     IDS = 4,
     STATES = 5,
     OPERATIONS = 4000,
     HISTORY_MAX = OPERATIONS,
-    BATCH_MAX = PIDS * IDS,
+    BATCH_MAX = PARTITION_IDS * IDS,
 };
 
 static const char *const node_names[NODES] = {"a", "b'", "c\\"};
@@ -34,12 +34,12 @@ struct oracle {
             enum store_cause cause;
         } history[HISTORY_MAX]; /* all of it */
         size_t history_n;
-    } parts[PIDS];
+    } parts[PARTITION_IDS];
     struct {
         uint64_t epoch, version;
         int state;
         bool there, deleted;
-    } rows[PIDS][IDS];
+    } rows[PARTITION_IDS][IDS];
     uint64_t timeline, next_incarnation;
     struct dice dice;
     struct contract_store *stores[2];
@@ -174,68 +174,74 @@ static void try_evict(struct oracle *o)
     contract_free(&q);
 }
 
-static void change_owner(struct oracle *o, store_pid pid, size_t to, enum store_cause cause)
+static void change_owner(struct oracle *o, store_partition_id partition_id, size_t to,
+                         enum store_cause cause)
 {
-    uint64_t epoch = o->parts[pid].epoch, floor = o->timeline << 40;
+    uint64_t epoch = o->parts[partition_id].epoch, floor = o->timeline << 40;
     epoch = (epoch > floor ? epoch : floor) + 1;
-    size_t at = o->parts[pid].history_n++;
-    o->parts[pid].history[at].epoch = epoch;
-    o->parts[pid].history[at].owner = (int)to;
-    o->parts[pid].history[at].previous = o->parts[pid].owner;
-    o->parts[pid].history[at].cause = cause;
-    o->parts[pid].epoch = epoch;
-    o->parts[pid].owner = (int)to;
-    o->parts[pid].generation = o->nodes[to].generation;
+    size_t at = o->parts[partition_id].history_n++;
+    o->parts[partition_id].history[at].epoch = epoch;
+    o->parts[partition_id].history[at].owner = (int)to;
+    o->parts[partition_id].history[at].previous = o->parts[partition_id].owner;
+    o->parts[partition_id].history[at].cause = cause;
+    o->parts[partition_id].epoch = epoch;
+    o->parts[partition_id].owner = (int)to;
+    o->parts[partition_id].generation = o->nodes[to].generation;
 }
 
-static enum store_cause cause_of(const struct oracle *o, store_pid pid)
+static enum store_cause cause_of(const struct oracle *o, store_partition_id partition_id)
 {
-    int owner = o->parts[pid].owner;
+    int owner = o->parts[partition_id].owner;
     if (owner < 0)
         return STORE_CAUSE_FIRST;
-    if (o->nodes[owner].generation != o->parts[pid].generation)
+    if (o->nodes[owner].generation != o->parts[partition_id].generation)
         return STORE_CAUSE_RESTART;
     return o->nodes[owner].state == STORE_NODE_LEFT ? STORE_CAUSE_LEFT : STORE_CAUSE_DEAD;
 }
 
 /* What a claim of one partition has to answer; false: it is left out. */
-static bool expect_claim(struct oracle *o, size_t n, store_pid pid, struct store_claimed *want)
+static bool expect_claim(struct oracle *o, size_t n, store_partition_id partition_id,
+                         struct store_claimed *want)
 {
-    *want = (struct store_claimed){
-        .pid = pid, .epoch = o->parts[pid].epoch, .epoch_prev = o->parts[pid].epoch};
-    int owner = o->parts[pid].owner;
-    if (owner == (int)n && o->parts[pid].generation == o->nodes[n].generation)
+    *want = (struct store_claimed){.partition_id = partition_id,
+                                   .epoch = o->parts[partition_id].epoch,
+                                   .epoch_prev = o->parts[partition_id].epoch};
+    int owner = o->parts[partition_id].owner;
+    if (owner == (int)n && o->parts[partition_id].generation == o->nodes[n].generation)
         return true;
-    if (owner >= 0 && is_active(o, (size_t)owner, o->parts[pid].generation))
+    if (owner >= 0 && is_active(o, (size_t)owner, o->parts[partition_id].generation))
         return false;
-    change_owner(o, pid, n, cause_of(o, pid));
-    want->epoch = o->parts[pid].epoch;
+    change_owner(o, partition_id, n, cause_of(o, partition_id));
+    want->epoch = o->parts[partition_id].epoch;
     return true;
 }
 
-static bool is_owner(const struct oracle *o, store_pid pid, size_t n, uint64_t generation)
+static bool is_owner(const struct oracle *o, store_partition_id partition_id, size_t n,
+                     uint64_t generation)
 {
-    return o->parts[pid].owner == (int)n && o->parts[pid].generation == generation;
+    return o->parts[partition_id].owner == (int)n &&
+           o->parts[partition_id].generation == generation;
 }
 
 /* What a transfer of one partition has to answer; false: it is left out. */
 static bool expect_move(struct oracle *o, const struct store_transfer *t, size_t n, size_t to,
                         const struct store_move *move)
 {
-    store_pid pid = move->pid;
-    if (is_owner(o, pid, to, t->to_generation) && o->parts[pid].epoch > move->epoch)
+    store_partition_id partition_id = move->partition_id;
+    if (is_owner(o, partition_id, to, t->to_generation) &&
+        o->parts[partition_id].epoch > move->epoch)
         return true;
-    if (!is_active(o, to, t->to_generation) || !is_owner(o, pid, n, t->generation) ||
-        o->parts[pid].epoch != move->epoch)
+    if (!is_active(o, to, t->to_generation) || !is_owner(o, partition_id, n, t->generation) ||
+        o->parts[partition_id].epoch != move->epoch)
         return false;
-    change_owner(o, pid, to, t->cause);
+    change_owner(o, partition_id, to, t->cause);
     return true;
 }
 
 static void try_transfer(struct oracle *o)
 {
     struct contract_request q;
-    struct store_move moves[PIDS];
+    struct store_move moves[PARTITION_IDS];
     size_t n = roll(o, NODES), to = roll(o, NODES), at = 0;
     struct store_transfer t = {.name = node_names[n],
                                .generation = some_generation(o, n),
@@ -243,10 +249,11 @@ static void try_transfer(struct oracle *o)
                                .to_generation = some_generation(o, to),
                                .cause = roll(o, 2) == 0 ? STORE_CAUSE_JOIN : STORE_CAUSE_DRAIN,
                                .moves = moves};
-    for (store_pid pid = 0; pid < PIDS; pid++) {
-        uint64_t epoch = o->parts[pid].epoch;
+    for (store_partition_id partition_id = 0; partition_id < PARTITION_IDS; partition_id++) {
+        uint64_t epoch = o->parts[partition_id].epoch;
         if (roll(o, 2) == 0)
-            moves[t.moves_n++] = (struct store_move){pid, epoch - (roll(o, 4) == 0 && epoch > 0)};
+            moves[t.moves_n++] =
+                (struct store_move){partition_id, epoch - (roll(o, 4) == 0 && epoch > 0)};
     }
     contract_init(&q, STORE_TRANSFER);
     q.r.u.transfer = t;
@@ -261,8 +268,8 @@ static void try_transfer(struct oracle *o)
             if (!expect_move(o, &t, n, to, &moves[i]))
                 continue;
             assert_true(at < q.r.u.transfer.moved_n);
-            assert_int_equal(q.r.u.transfer.moved[at].pid, moves[i].pid);
-            assert_true(q.r.u.transfer.moved[at].epoch == o->parts[moves[i].pid].epoch);
+            assert_int_equal(q.r.u.transfer.moved[at].partition_id, moves[i].partition_id);
+            assert_true(q.r.u.transfer.moved[at].epoch == o->parts[moves[i].partition_id].epoch);
             at++;
         }
         assert_int_equal(at, q.r.u.transfer.moved_n);
@@ -273,18 +280,19 @@ static void try_transfer(struct oracle *o)
 static void check_history(struct oracle *o)
 {
     struct contract_request q;
-    store_pid pid = (store_pid)roll(o, PIDS);
-    size_t all = o->parts[pid].history_n;
-    assert_int_equal(contract_history(some_store(o), &q, pid), 0);
+    store_partition_id partition_id = (store_partition_id)roll(o, PARTITION_IDS);
+    size_t all = o->parts[partition_id].history_n;
+    assert_int_equal(contract_history(some_store(o), &q, partition_id), 0);
     const struct store_history *h = &q.r.u.history;
     assert_int_equal(h->changes_n, all < STORE_HISTORY_MAX ? all : STORE_HISTORY_MAX);
     for (size_t i = 0; i < h->changes_n; i++) {
         size_t at = all - 1 - i;
-        int previous = o->parts[pid].history[at].previous;
-        assert_true(h->changes[i].epoch == o->parts[pid].history[at].epoch);
-        assert_string_equal(h->changes[i].owner, node_names[o->parts[pid].history[at].owner]);
+        int previous = o->parts[partition_id].history[at].previous;
+        assert_true(h->changes[i].epoch == o->parts[partition_id].history[at].epoch);
+        assert_string_equal(h->changes[i].owner,
+                            node_names[o->parts[partition_id].history[at].owner]);
         assert_string_equal(h->changes[i].previous, previous < 0 ? "" : node_names[previous]);
-        assert_int_equal(h->changes[i].cause, o->parts[pid].history[at].cause);
+        assert_int_equal(h->changes[i].cause, o->parts[partition_id].history[at].cause);
     }
     contract_free(&q);
 }
@@ -292,14 +300,15 @@ static void check_history(struct oracle *o)
 static void try_claim(struct oracle *o)
 {
     struct contract_request q;
-    store_pid pids[PIDS];
-    size_t pids_n = 0, n = roll(o, NODES);
+    store_partition_id partition_ids[PARTITION_IDS];
+    size_t partition_ids_n = 0, n = roll(o, NODES);
     uint64_t generation = some_generation(o, n);
-    for (store_pid pid = 0; pid < PIDS; pid++) {
+    for (store_partition_id partition_id = 0; partition_id < PARTITION_IDS; partition_id++) {
         if (roll(o, 2) == 0)
-            pids[pids_n++] = pid;
+            partition_ids[partition_ids_n++] = partition_id;
     }
-    int rc = contract_claim(some_store(o), &q, node_names[n], generation, pids, pids_n);
+    int rc = contract_claim(some_store(o), &q, node_names[n], generation, partition_ids,
+                            partition_ids_n);
     if (!is_active(o, n, generation)) {
         assert_int_equal(rc, TROUPE_EFENCED);
         contract_free(&q);
@@ -307,13 +316,13 @@ static void try_claim(struct oracle *o)
     }
     assert_int_equal(rc, 0);
     size_t at = 0;
-    for (size_t i = 0; i < pids_n; i++) {
+    for (size_t i = 0; i < partition_ids_n; i++) {
         struct store_claimed want;
-        if (!expect_claim(o, n, pids[i], &want))
+        if (!expect_claim(o, n, partition_ids[i], &want))
             continue;
         assert_true(at < q.r.u.claim.claimed_n);
         const struct store_claimed *got = &q.r.u.claim.claimed[at++];
-        assert_int_equal(got->pid, want.pid);
+        assert_int_equal(got->partition_id, want.partition_id);
         assert_true(got->epoch == want.epoch);
         assert_true(got->epoch_prev == want.epoch_prev);
     }
@@ -325,18 +334,18 @@ static void try_claim(struct oracle *o)
 static size_t make_rows(struct oracle *o, struct store_row *rows)
 {
     size_t rows_n = 0;
-    for (store_pid pid = 0; pid < PIDS; pid++) {
-        uint64_t epoch = o->parts[pid].epoch;
+    for (store_partition_id partition_id = 0; partition_id < PARTITION_IDS; partition_id++) {
+        uint64_t epoch = o->parts[partition_id].epoch;
         epoch -= roll(o, 8) == 0 && epoch > 0;
         for (size_t i = 0; i < IDS; i++) {
             if (roll(o, 3) != 0)
                 continue;
-            uint64_t version = o->rows[pid][i].version + roll(o, 5);
+            uint64_t version = o->rows[partition_id][i].version + roll(o, 5);
             size_t state = roll(o, STATES);
-            struct store_row row =
-                contract_row(pid, id_names[i], epoch, version > 2 ? version - 2 : 0, states[state]);
+            struct store_row row = contract_row(partition_id, id_names[i], epoch,
+                                                version > 2 ? version - 2 : 0, states[state]);
             row.deleted = row.state.len == 0 && roll(o, 2) == 0;
-            row.data = (void *)(uintptr_t)(pid * IDS * STATES + i * STATES + state);
+            row.data = (void *)(uintptr_t)(partition_id * IDS * STATES + i * STATES + state);
             size_t at = roll(o, rows_n + 1);
             rows[rows_n++] = rows[at];
             rows[at] = row;
@@ -348,9 +357,10 @@ static size_t make_rows(struct oracle *o, struct store_row *rows)
 static bool may_save(const struct oracle *o, size_t n, uint64_t generation,
                      const struct store_row *row)
 {
-    store_pid pid = row->key.pid;
-    return o->parts[pid].owner == (int)n && o->parts[pid].generation == generation &&
-           o->parts[pid].epoch == row->epoch;
+    store_partition_id partition_id = row->key.partition_id;
+    return o->parts[partition_id].owner == (int)n &&
+           o->parts[partition_id].generation == generation &&
+           o->parts[partition_id].epoch == row->epoch;
 }
 
 static void try_save(struct oracle *o)
@@ -359,26 +369,27 @@ static void try_save(struct oracle *o)
     struct store_row rows[BATCH_MAX + 1];
     size_t n = roll(o, NODES), applied = 0, skipped = 0, fenced_n = 0;
     uint64_t generation = some_generation(o, n);
-    bool fenced[PIDS] = {false};
+    bool fenced[PARTITION_IDS] = {false};
     size_t rows_n = make_rows(o, rows);
     assert_int_equal(contract_save(some_store(o), &q, node_names[n], generation, rows, rows_n), 0);
     for (size_t i = 0; i < rows_n; i++) {
         size_t code = (size_t)(uintptr_t)rows[i].data;
-        size_t pid = code / STATES / IDS, id = code / STATES % IDS;
+        size_t partition_id = code / STATES / IDS, id = code / STATES % IDS;
         if (!may_save(o, n, generation, &rows[i])) {
-            fenced_n += !fenced[pid];
-            fenced[pid] = true;
-        } else if (o->rows[pid][id].there && (o->rows[pid][id].epoch > rows[i].epoch ||
-                                              (o->rows[pid][id].epoch == rows[i].epoch &&
-                                               o->rows[pid][id].version > rows[i].version))) {
+            fenced_n += !fenced[partition_id];
+            fenced[partition_id] = true;
+        } else if (o->rows[partition_id][id].there &&
+                   (o->rows[partition_id][id].epoch > rows[i].epoch ||
+                    (o->rows[partition_id][id].epoch == rows[i].epoch &&
+                     o->rows[partition_id][id].version > rows[i].version))) {
             skipped++;
         } else {
             applied++;
-            o->rows[pid][id].there = true;
-            o->rows[pid][id].epoch = rows[i].epoch;
-            o->rows[pid][id].version = rows[i].version;
-            o->rows[pid][id].state = (int)(code % STATES);
-            o->rows[pid][id].deleted = rows[i].deleted;
+            o->rows[partition_id][id].there = true;
+            o->rows[partition_id][id].epoch = rows[i].epoch;
+            o->rows[partition_id][id].version = rows[i].version;
+            o->rows[partition_id][id].state = (int)(code % STATES);
+            o->rows[partition_id][id].deleted = rows[i].deleted;
         }
     }
     assert_int_equal(q.r.u.save.applied, applied);
@@ -396,19 +407,21 @@ static void check_rows(struct oracle *o)
     struct contract_request q;
     struct store_key keys[BATCH_MAX];
     for (size_t k = 0; k < BATCH_MAX; k++)
-        keys[k] = contract_row((store_pid)(k % PIDS), id_names[k / PIDS], 0, 0, "").key;
+        keys[k] = contract_row((store_partition_id)(k % PARTITION_IDS), id_names[k / PARTITION_IDS],
+                               0, 0, "")
+                      .key;
     assert_int_equal(contract_load(some_store(o), &q, keys, BATCH_MAX), 0);
     for (size_t k = 0; k < BATCH_MAX; k++) {
         const struct store_row *row = &q.r.u.load.rows[k];
-        size_t pid = k % PIDS, id = k / PIDS;
-        assert_int_equal(q.r.u.load.found[k], o->rows[pid][id].there);
+        size_t partition_id = k % PARTITION_IDS, id = k / PARTITION_IDS;
+        assert_int_equal(q.r.u.load.found[k], o->rows[partition_id][id].there);
         if (!q.r.u.load.found[k])
             continue;
-        assert_true(row->epoch == o->rows[pid][id].epoch);
-        assert_true(row->version == o->rows[pid][id].version);
-        assert_int_equal(row->deleted, o->rows[pid][id].deleted);
-        assert_true(
-            troupe_bytes_equal(row->state, troupe_bytes_of(states[o->rows[pid][id].state])));
+        assert_true(row->epoch == o->rows[partition_id][id].epoch);
+        assert_true(row->version == o->rows[partition_id][id].version);
+        assert_int_equal(row->deleted, o->rows[partition_id][id].deleted);
+        assert_true(troupe_bytes_equal(row->state,
+                                       troupe_bytes_of(states[o->rows[partition_id][id].state])));
     }
     contract_free(&q);
 }
@@ -418,14 +431,16 @@ static void check_owners(struct oracle *o)
     struct contract_request q;
     assert_int_equal(contract_owners(some_store(o), &q), 0);
     const struct store_owners *map = &q.r.u.owners;
-    for (size_t pid = 0; pid < CONTRACT_PARTITIONS && map->owners_n != 0; pid++) {
-        int owner = pid < PIDS ? o->parts[pid].owner : -1;
-        const struct store_owner *got = &map->owners[pid];
-        assert_true(got->epoch == (pid < PIDS ? o->parts[pid].epoch : 0));
+    for (size_t partition_id = 0; partition_id < CONTRACT_PARTITIONS && map->owners_n != 0;
+         partition_id++) {
+        int owner = partition_id < PARTITION_IDS ? o->parts[partition_id].owner : -1;
+        const struct store_owner *got = &map->owners[partition_id];
+        assert_true(got->epoch ==
+                    (partition_id < PARTITION_IDS ? o->parts[partition_id].epoch : 0));
         assert_int_equal(got->node == UINT32_MAX, owner < 0);
         if (owner < 0)
             continue;
-        assert_true(got->generation == o->parts[pid].generation);
+        assert_true(got->generation == o->parts[partition_id].generation);
         assert_true(got->node < map->nodes_n);
         const struct store_node *node = &map->nodes[got->node];
         assert_string_equal(node->name, node_names[owner]);
@@ -445,8 +460,8 @@ static void random_operations_match_the_oracle(void **state)
     bed_open(&two, *state);
     o.stores[0] = &one;
     o.stores[1] = &two;
-    for (size_t pid = 0; pid < PIDS; pid++)
-        o.parts[pid].owner = -1;
+    for (size_t partition_id = 0; partition_id < PARTITION_IDS; partition_id++)
+        o.parts[partition_id].owner = -1;
     uint64_t scout = contract_must_register(&one, "scout", 1);
     assert_int_equal(contract_renew(&one, &q, "scout", scout), 0);
     o.timeline = q.r.timeline;

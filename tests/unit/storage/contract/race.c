@@ -13,11 +13,11 @@
 #include "tools/sim/random.h"
 
 enum {
-    LANES = 3,      /* saves in flight; an entity belongs to one lane */
-    ROUND_PIDS = 4, /* partitions that change hands in a round */
-    ROUNDS = 48,    /* with the thread */
-    FLURRIES = 150, /* without */
-    KEYS = LANES * ROUND_PIDS,
+    LANES = 3,               /* saves in flight; an entity belongs to one lane */
+    ROUND_PARTITION_IDS = 4, /* partitions that change hands in a round */
+    ROUNDS = 48,             /* with the thread */
+    FLURRIES = 150,          /* without */
+    KEYS = LANES * ROUND_PARTITION_IDS,
     ZOMBIE_SAVES_MAX = 1000000,
 };
 
@@ -25,18 +25,18 @@ static const char *const lane_ids[LANES] = {"one", "two", "three"};
 
 struct lane {
     struct contract_request q;
-    struct store_row rows[ROUND_PIDS];
-    bool fenced[ROUND_PIDS];
-    uint64_t version;           /* being saved */
-    uint64_t acked[ROUND_PIDS]; /* the last one that the store said is applied */
+    struct store_row rows[ROUND_PARTITION_IDS];
+    bool fenced[ROUND_PARTITION_IDS];
+    uint64_t version;                    /* being saved */
+    uint64_t acked[ROUND_PARTITION_IDS]; /* the last one that the store said is applied */
 };
 
 struct zombie {
     struct contract_store s;
     struct lane streams[LANES];
     uint64_t generation;
-    uint64_t epochs[ROUND_PIDS];
-    store_pid base; /* partitions base to base + ROUND_PIDS - 1 */
+    uint64_t epochs[ROUND_PARTITION_IDS];
+    store_partition_id base; /* partitions base to base + ROUND_PIDS - 1 */
     atomic_ulong acks;
     bool uncertain;     /* some outcome was unknown */
     const char *broken; /* what should never happen, or NULL */
@@ -45,19 +45,21 @@ struct zombie {
 static void lane_submit(struct zombie *z, size_t l)
 {
     struct lane *lane = &z->streams[l];
-    for (size_t i = 0; i < ROUND_PIDS; i++)
-        lane->rows[i] = contract_row(z->base + (store_pid)i, lane_ids[l], z->epochs[i],
+    for (size_t i = 0; i < ROUND_PARTITION_IDS; i++)
+        lane->rows[i] = contract_row(z->base + (store_partition_id)i, lane_ids[l], z->epochs[i],
                                      lane->version, "written by the zombie");
     arena_reset(&lane->q.arena);
-    lane->q.r.u.save = (struct store_save){
-        .name = "z", .generation = z->generation, .rows = lane->rows, .rows_n = ROUND_PIDS};
+    lane->q.r.u.save = (struct store_save){.name = "z",
+                                           .generation = z->generation,
+                                           .rows = lane->rows,
+                                           .rows_n = ROUND_PARTITION_IDS};
     contract_submit(&z->s, &lane->q);
 }
 
-static bool is_fenced(const struct store_save *save, store_pid pid)
+static bool is_fenced(const struct store_save *save, store_partition_id partition_id)
 {
     for (size_t i = 0; i < save->fenced_n; i++) {
-        if (save->fenced[i] == pid)
+        if (save->fenced[i] == partition_id)
             return true;
     }
     return false;
@@ -75,8 +77,8 @@ static bool lane_answer(struct zombie *z, size_t l)
             z->broken = "a save failed";
         return z->broken == NULL;
     }
-    for (size_t i = 0; i < ROUND_PIDS; i++) {
-        bool fenced = is_fenced(save, z->base + (store_pid)i);
+    for (size_t i = 0; i < ROUND_PARTITION_IDS; i++) {
+        bool fenced = is_fenced(save, z->base + (store_partition_id)i);
         if (lane->fenced[i] && !fenced)
             z->broken = "a write was applied after one that was fenced";
         lane->fenced[i] = fenced;
@@ -84,11 +86,11 @@ static bool lane_answer(struct zombie *z, size_t l)
         if (!fenced)
             lane->acked[i] = lane->version;
     }
-    if (save->skipped != 0 || save->applied + fenced_n != ROUND_PIDS)
+    if (save->skipped != 0 || save->applied + fenced_n != ROUND_PARTITION_IDS)
         z->broken = "the counts of a save do not add up";
     atomic_fetch_add(&z->acks, 1);
     lane->version++;
-    return fenced_n < ROUND_PIDS && z->broken == NULL && lane->version < ZOMBIE_SAVES_MAX;
+    return fenced_n < ROUND_PARTITION_IDS && z->broken == NULL && lane->version < ZOMBIE_SAVES_MAX;
 }
 
 /* Saves in all streams until everything is fenced. */
@@ -116,12 +118,13 @@ static void zombie_main(void *data)
 
 static void zombie_begin(struct zombie *z, size_t round)
 {
-    z->base = (store_pid)(round * ROUND_PIDS);
+    z->base = (store_partition_id)(round * ROUND_PARTITION_IDS);
     z->generation = contract_must_register(&z->s, "z", 1000 + round);
     z->uncertain = false;
     atomic_store(&z->acks, 0);
-    for (size_t i = 0; i < ROUND_PIDS; i++)
-        z->epochs[i] = contract_must_claim(&z->s, "z", z->generation, z->base + (store_pid)i);
+    for (size_t i = 0; i < ROUND_PARTITION_IDS; i++)
+        z->epochs[i] =
+            contract_must_claim(&z->s, "z", z->generation, z->base + (store_partition_id)i);
     for (size_t l = 0; l < LANES; l++) {
         z->streams[l] = (struct lane){.version = 1};
         contract_init(&z->streams[l].q, STORE_SAVE);
@@ -149,14 +152,14 @@ static uint64_t supersede(struct contract_store *s, uint64_t incarnation)
 }
 
 /* The versions that are in the store, 0 for none. */
-static void load_all(struct contract_store *s, store_pid base, uint64_t versions[KEYS])
+static void load_all(struct contract_store *s, store_partition_id base, uint64_t versions[KEYS])
 {
     struct contract_request q;
     struct store_key keys[KEYS];
     for (size_t k = 0; k < KEYS; k++)
-        keys[k] =
-            contract_row(base + (store_pid)(k % ROUND_PIDS), lane_ids[k / ROUND_PIDS], 0, 0, "")
-                .key;
+        keys[k] = contract_row(base + (store_partition_id)(k % ROUND_PARTITION_IDS),
+                               lane_ids[k / ROUND_PARTITION_IDS], 0, 0, "")
+                      .key;
     assert_int_equal(contract_load(s, &q, keys, KEYS), 0);
     for (size_t k = 0; k < KEYS; k++)
         versions[k] = q.r.u.load.found[k] ? q.r.u.load.rows[k].version : 0;
@@ -168,20 +171,21 @@ static void take_over(struct contract_store *s, const struct zombie *z, size_t r
                       uint64_t versions[KEYS])
 {
     struct contract_request q;
-    store_pid pids[ROUND_PIDS];
+    store_partition_id partition_ids[ROUND_PARTITION_IDS];
     const char *name = round % 2 == 1 ? "z" : "t";
     uint64_t generation = 1;
-    for (size_t i = 0; i < ROUND_PIDS; i++)
-        pids[i] = z->base + (store_pid)i;
+    for (size_t i = 0; i < ROUND_PARTITION_IDS; i++)
+        partition_ids[i] = z->base + (store_partition_id)i;
     if (round % 2 == 1) {
         generation = supersede(s, 5000 + round);
     } else {
         assert_int_equal(contract_leave(s, &q, "z", z->generation), 0);
         contract_free(&q);
     }
-    assert_int_equal(contract_claim(s, &q, name, generation, pids, ROUND_PIDS), 0);
-    assert_int_equal(q.r.u.claim.claimed_n, ROUND_PIDS);
-    for (size_t i = 0; i < ROUND_PIDS; i++)
+    assert_int_equal(contract_claim(s, &q, name, generation, partition_ids, ROUND_PARTITION_IDS),
+                     0);
+    assert_int_equal(q.r.u.claim.claimed_n, ROUND_PARTITION_IDS);
+    for (size_t i = 0; i < ROUND_PARTITION_IDS; i++)
         assert_true(q.r.u.claim.claimed[i].epoch > z->epochs[i]);
     contract_free(&q);
     load_all(s, z->base, versions);
@@ -199,7 +203,7 @@ static void check_round(struct contract_store *s, const struct zombie *z,
         fail_msg("zombie: %s", z->broken);
     load_all(s, z->base, later);
     for (size_t k = 0; k < KEYS; k++) {
-        uint64_t acked = z->streams[k / ROUND_PIDS].acked[k % ROUND_PIDS];
+        uint64_t acked = z->streams[k / ROUND_PARTITION_IDS].acked[k % ROUND_PARTITION_IDS];
         if (loaded[k] < acked)
             fail_msg("the new owner loaded version %llu, but %llu was acknowledged",
                      (unsigned long long)loaded[k], (unsigned long long)acked);
@@ -219,7 +223,8 @@ static void zombie_on_a_thread_loses(void **state)
     struct contract_store s;
     struct dice dice = dice_new(0x20B1E);
     uint64_t loaded[KEYS];
-    _Static_assert(ROUNDS * ROUND_PIDS <= CONTRACT_PARTITIONS, "a round has its own partitions");
+    _Static_assert(ROUNDS * ROUND_PARTITION_IDS <= CONTRACT_PARTITIONS,
+                   "a round has its own partitions");
     memset(&z, 0, sizeof z);
     bed_open(&z.s, *state);
     bed_open(&s, *state);
@@ -248,7 +253,7 @@ struct flurry {
     struct contract_store *zombie, *heir;
     struct contract_request save, claim;
     struct store_row row;
-    store_pid pid;
+    store_partition_id partition_id;
 };
 
 static void flurry_submit(struct flurry *f, uint64_t zombie_run, uint64_t heir_run,
@@ -258,8 +263,10 @@ static void flurry_submit(struct flurry *f, uint64_t zombie_run, uint64_t heir_r
     f->save.r.u.save =
         (struct store_save){.name = "z", .generation = zombie_run, .rows = &f->row, .rows_n = 1};
     contract_init(&f->claim, STORE_CLAIM);
-    f->claim.r.u.claim =
-        (struct store_claim){.name = "z", .generation = heir_run, .pids = &f->pid, .pids_n = 1};
+    f->claim.r.u.claim = (struct store_claim){.name = "z",
+                                              .generation = heir_run,
+                                              .partition_ids = &f->partition_id,
+                                              .partition_ids_n = 1};
     if (claim_first)
         contract_submit(f->heir, &f->claim);
     contract_submit(f->zombie, &f->save);
@@ -292,7 +299,7 @@ static void saves_and_claims_at_the_same_moment(void **state)
     run = contract_must_register(&zombie, "z", 1);
     uint64_t epoch = contract_must_claim(&zombie, "z", run, 5);
     for (uint64_t i = 0; i < FLURRIES; i++) {
-        struct flurry f = {.zombie = &zombie, .heir = &heir, .pid = 5};
+        struct flurry f = {.zombie = &zombie, .heir = &heir, .partition_id = 5};
         struct store_row row = contract_row(5, "x", epoch, 1, "before");
         assert_int_equal(contract_must_save(&zombie, "z", run, row), 1);
         uint64_t next_run = supersede(&heir, 100 + i);

@@ -10,11 +10,11 @@ enum { HOUR_MS = 3600000, APART_MS = 50, PAGES_MAX = 1000, TEXT_BYTES = 4096 };
 /* A handle on which run 1 of "a" owns partitions 1 to 5, all at the epoch that is returned. */
 static uint64_t open_with_some(struct contract_store *s, void **state)
 {
-    static const store_pid pids[] = {1, 2, 3, 4, 5};
+    static const store_partition_id partition_ids[] = {1, 2, 3, 4, 5};
     struct contract_request q;
     bed_open(s, *state);
     contract_must_register(s, "a", 7);
-    assert_int_equal(contract_claim(s, &q, "a", 1, pids, 5), 0);
+    assert_int_equal(contract_claim(s, &q, "a", 1, partition_ids, 5), 0);
     uint64_t epoch = q.r.u.claim.claimed[0].epoch;
     contract_free(&q);
     return epoch;
@@ -31,17 +31,21 @@ static int look(struct contract_store *s, struct contract_request *q,
 static void add_text(char text[TEXT_BYTES], const struct store_key *key)
 {
     size_t len = strlen(text);
-    snprintf(text + len, TEXT_BYTES - len, "%s%u/%.*s/%.*s", len == 0 ? "" : " ", key->pid,
+    snprintf(text + len, TEXT_BYTES - len, "%s%u/%.*s/%.*s", len == 0 ? "" : " ", key->partition_id,
              (int)key->kind.len, (const char *)key->kind.data, (int)key->id.len,
              (const char *)key->id.data);
 }
 
-/* All that is found, "pid/kind/id pid/kind/id …", in pages of so many rows; how many pages. */
-static int find(struct contract_store *s, const store_pid *pids, size_t pids_n, uint64_t within_ms,
-                uint32_t rows_max, char text[TEXT_BYTES])
+/* All that is found, "partition/kind/id partition/kind/id …", in pages of so many rows; how
+ * many pages. */
+static int find(struct contract_store *s, const store_partition_id *partition_ids,
+                size_t partition_ids_n, uint64_t within_ms, uint32_t rows_max,
+                char text[TEXT_BYTES])
 {
-    struct store_recent question = {
-        .pids = pids, .pids_n = pids_n, .within_ms = within_ms, .rows_max = rows_max};
+    struct store_recent question = {.partition_ids = partition_ids,
+                                    .partition_ids_n = partition_ids_n,
+                                    .within_ms = within_ms,
+                                    .rows_max = rows_max};
     struct contract_request pages[2];
     int n = 0;
     text[0] = '\0';
@@ -61,38 +65,41 @@ static int find(struct contract_store *s, const store_pid *pids, size_t pids_n, 
             contract_free(q);
             return n + 1;
         }
-        while (question.pids_n > 0 && question.pids[0] != answer->last.pid) {
-            question.pids++;
-            question.pids_n--;
+        while (question.partition_ids_n > 0 &&
+               question.partition_ids[0] != answer->last.partition_id) {
+            question.partition_ids++;
+            question.partition_ids_n--;
         }
         question.after = answer->last;
     }
 }
 
-static void assert_found(struct contract_store *s, const store_pid *pids, size_t pids_n,
-                         uint64_t within_ms, const char *wanted)
+static void assert_found(struct contract_store *s, const store_partition_id *partition_ids,
+                         size_t partition_ids_n, uint64_t within_ms, const char *wanted)
 {
     static const uint32_t pages[] = {1, 2, 3, STORE_RECENT_MAX};
     char text[TEXT_BYTES];
     for (size_t i = 0; i < sizeof pages / sizeof pages[0]; i++) {
-        find(s, pids, pids_n, within_ms, pages[i], text);
+        find(s, partition_ids, partition_ids_n, within_ms, pages[i], text);
         assert_string_equal(text, wanted);
     }
 }
 
 static void what_was_saved_is_found(void **state)
 {
-    static const store_pid three[] = {1, 2, 3}, two[] = {2, 3}, none[] = {4}, far[] = {4000000};
+    static const store_partition_id three[] = {1, 2, 3}, two[] = {2, 3}, none[] = {4},
+                                    far[] = {4000000};
     struct contract_store s;
     uint64_t epoch = open_with_some(&s, state);
     assert_found(&s, three, 3, HOUR_MS, "");
     static const struct {
-        store_pid pid;
+        store_partition_id partition_id;
         const char *id;
     } rows[] = {{3, "b"}, {1, "a"}, {1, "aa"}, {2, "x"}, {1, "B"}, {3, "a"}, {5, "z"}};
     for (size_t i = 0; i < sizeof rows / sizeof rows[0]; i++)
         assert_int_equal(
-            contract_must_save(&s, "a", 1, contract_row(rows[i].pid, rows[i].id, epoch, 1, "x")),
+            contract_must_save(&s, "a", 1,
+                               contract_row(rows[i].partition_id, rows[i].id, epoch, 1, "x")),
             1);
     assert_found(&s, three, 3, HOUR_MS, "1/k/B 1/k/a 1/k/aa 2/k/x 3/k/a 3/k/b");
     assert_found(&s, two, 2, HOUR_MS, "2/k/x 3/k/a 3/k/b");
@@ -106,7 +113,7 @@ static void what_was_saved_is_found(void **state)
 /* The kind comes before the id, whatever the bytes after it are. */
 static void keys_are_in_order(void **state)
 {
-    static const store_pid one[] = {1};
+    static const store_partition_id one[] = {1};
     static const struct {
         const char *kind;
         struct troupe_bytes id;
@@ -133,13 +140,13 @@ static void keys_are_in_order(void **state)
 /* rows_max bounds what is read, found or not. */
 static void a_page_is_bounded(void **state)
 {
-    static const store_pid two[] = {1, 2};
+    static const store_partition_id two[] = {1, 2};
     struct contract_store s;
     char text[TEXT_BYTES], id[16];
     uint64_t epoch = open_with_some(&s, state);
     for (int i = 0; i < 20; i++) {
         snprintf(id, sizeof id, "%02d", i);
-        struct store_row row = contract_row((store_pid)(1 + i % 2), id, epoch, 1, "x");
+        struct store_row row = contract_row((store_partition_id)(1 + i % 2), id, epoch, 1, "x");
         if (i != 19) {
             row.deleted = true;
             row.state = troupe_bytes(NULL, 0);
@@ -154,7 +161,7 @@ static void a_page_is_bounded(void **state)
 /* By the store's clock, which nobody but the store can set: it has to pass. */
 static void what_is_older_is_left_out(void **state)
 {
-    static const store_pid one[] = {1};
+    static const store_partition_id one[] = {1};
     struct contract_store s;
     struct contract_request q;
     uint64_t epoch = open_with_some(&s, state), age_ms = 0;
@@ -177,7 +184,7 @@ static void what_is_older_is_left_out(void **state)
 
 static void what_is_deleted_is_left_out(void **state)
 {
-    static const store_pid one[] = {1};
+    static const store_partition_id one[] = {1};
     struct contract_store s;
     uint64_t epoch = open_with_some(&s, state);
     struct store_row row = contract_row(1, "a", epoch, 1, "x");
@@ -193,7 +200,7 @@ static void what_is_deleted_is_left_out(void **state)
 /* A save that has no effect leaves no trace. */
 static void what_was_not_applied_is_left_out(void **state)
 {
-    static const store_pid two[] = {1, 6};
+    static const store_partition_id two[] = {1, 6};
     struct contract_store s;
     uint64_t epoch = open_with_some(&s, state);
     assert_int_equal(contract_must_save(&s, "a", 1, contract_row(6, "f", epoch, 1, "x")), -1);
@@ -212,13 +219,14 @@ static void assert_refused(struct contract_store *s, const struct store_recent *
 
 static void wrong_questions_are_refused(void **state)
 {
-    static const store_pid twice[] = {1, 1}, one[] = {1};
-    struct store_recent good = {.pids = one, .pids_n = 1, .within_ms = HOUR_MS, .rows_max = 10};
+    static const store_partition_id twice[] = {1, 1}, one[] = {1};
+    struct store_recent good = {
+        .partition_ids = one, .partition_ids_n = 1, .within_ms = HOUR_MS, .rows_max = 10};
     struct contract_store s;
     open_with_some(&s, state);
     struct store_recent q = good;
-    q.pids = twice;
-    q.pids_n = 2;
+    q.partition_ids = twice;
+    q.partition_ids_n = 2;
     assert_refused(&s, &q);
     q = good;
     q.rows_max = STORE_RECENT_MAX + 1;
@@ -229,8 +237,8 @@ static void wrong_questions_are_refused(void **state)
     q.within_ms = UINT64_MAX;
     assert_refused(&s, &q);
     q = good;
-    q.after =
-        (struct store_key){.pid = 2, .kind = troupe_bytes_of("k"), .id = troupe_bytes_of("a")};
+    q.after = (struct store_key){
+        .partition_id = 2, .kind = troupe_bytes_of("k"), .id = troupe_bytes_of("a")};
     assert_refused(&s, &q);
     contract_close(&s);
 }

@@ -4,7 +4,7 @@
 
 #include "tests/unit/storage/contract/parts.h"
 
-enum { PID = 5, SECRET = 77 };
+enum { PARTITION_ID = 5, SECRET = 77 };
 
 /* The run "a" of the store `own` has PID. */
 static struct contract_store own, other;
@@ -16,7 +16,7 @@ static void start(void **state)
     bed_open(&own, *state);
     bed_open(&other, *state);
     contract_must_register(&own, "a", 1);
-    epoch = contract_must_claim(&own, "a", 1, PID);
+    epoch = contract_must_claim(&own, "a", 1, PARTITION_ID);
     contract_init(&q, STORE_OWNERS);
 }
 
@@ -56,7 +56,7 @@ static const struct store_save *rescue_rows(struct store_row *rows, size_t n, bo
 /* Returns 1: applied; 0: skipped; -1: fenced. */
 static int rescue(uint64_t version)
 {
-    struct store_row row = contract_row(PID, "x", epoch, version, "rescued");
+    struct store_row row = contract_row(PARTITION_ID, "x", epoch, version, "rescued");
     const struct store_save *save = rescue_rows(&row, 1, false);
     assert_int_equal(save->applied + save->skipped + save->fenced_n, 1);
     return save->fenced_n == 1 ? -1 : (int)save->applied;
@@ -65,17 +65,18 @@ static int rescue(uint64_t version)
 static uint64_t saved_version(void)
 {
     contract_free(&q);
-    return contract_must_load(&own, &q, PID, "x") ? q.r.u.load.rows[0].version : 0;
+    return contract_must_load(&own, &q, PARTITION_ID, "x") ? q.r.u.load.rows[0].version : 0;
 }
 
 static void purge(uint64_t version)
 {
-    begin(STORE_PURGE)->u.purge = (struct store_purge){.name = "a",
-                                                       .generation = 1,
-                                                       .epoch = epoch,
-                                                       .key = contract_row(PID, "x", 0, 0, "").key,
-                                                       .mark_secret = SECRET,
-                                                       .version = version};
+    begin(STORE_PURGE)->u.purge =
+        (struct store_purge){.name = "a",
+                             .generation = 1,
+                             .epoch = epoch,
+                             .key = contract_row(PARTITION_ID, "x", 0, 0, "").key,
+                             .mark_secret = SECRET,
+                             .version = version};
     must_run(&own);
     assert_false(q.r.u.purge.fenced);
 }
@@ -84,12 +85,13 @@ static void a_dead_run_is_written_for_until_a_claim(void **state)
 {
     start(state);
     assert_int_equal(rescue(1), 1);
-    assert_int_equal(contract_must_save(&own, "a", 1, contract_row(PID, "x", epoch, 3, "own")), 1);
+    assert_int_equal(
+        contract_must_save(&own, "a", 1, contract_row(PARTITION_ID, "x", epoch, 3, "own")), 1);
     assert_int_equal(rescue(2), 0);
     begin(STORE_LEAVE)->u.leave = (struct store_leave){.name = "a", .generation = 1, .dead = true};
     must_run(&other);
     assert_true(rescue(4) == 1 && rescue(4) == 1);
-    contract_must_claim(&own, "a", contract_must_register(&own, "a", 2), PID);
+    contract_must_claim(&own, "a", contract_must_register(&own, "a", 2), PARTITION_ID);
     assert_int_equal(rescue(5), -1);
     assert_int_equal(saved_version(), 4);
     assert_true(troupe_bytes_equal(q.r.u.load.rows[0].state, troupe_bytes_of("rescued")));
@@ -111,7 +113,7 @@ static void a_purged_entity_stays_away(void **state)
     for (int back = 0; back < 2; back++) {
         contract_free(&q);
         assert_int_equal(contract_transfer(&own, &q, back ? "b" : "a", 1, back ? "a" : "b", 1,
-                                           &(struct store_move){PID, epoch}, 1),
+                                           &(struct store_move){PARTITION_ID, epoch}, 1),
                          0);
         epoch = q.r.u.transfer.moved[0].epoch;
     }
@@ -121,9 +123,9 @@ static void a_purged_entity_stays_away(void **state)
 
 static size_t wakes_n(void)
 {
-    static const store_pid pid = PID;
-    begin(STORE_WAKES)->u.wakes =
-        (struct store_wakes){.pids = &pid, .pids_n = 1, .until_ms = 9000, .rows_max = 10};
+    static const store_partition_id partition_id = PARTITION_ID;
+    begin(STORE_WAKES)->u.wakes = (struct store_wakes){
+        .partition_ids = &partition_id, .partition_ids_n = 1, .until_ms = 9000, .rows_max = 10};
     must_run(&own);
     return q.r.u.wakes.rows_n;
 }
@@ -133,20 +135,21 @@ static void each_row_has_its_own_end_and_wake(void **state)
     start(state);
     purge(3);
     for (int around = 0; around < 2; around++) {
-        struct store_row rows[] = {contract_row(PID - 1, "v", epoch, 1, "fenced"),
-                                   contract_row(PID, "w", epoch, 1 + (uint64_t)around, "new"),
-                                   contract_row(PID, "x", epoch, 1, "purged")};
+        struct store_row rows[] = {
+            contract_row(PARTITION_ID - 1, "v", epoch, 1, "fenced"),
+            contract_row(PARTITION_ID, "w", epoch, 1 + (uint64_t)around, "new"),
+            contract_row(PARTITION_ID, "x", epoch, 1, "purged")};
         for (size_t i = 0; i < 3 && !around; i++) {
             rows[i].plans = troupe_bytes_of("plans");
             rows[i].wake = (struct store_wake){.due_ms = 100, .sends_n = 1};
         }
         const struct store_save *save = rescue_rows(rows, 3, around);
         assert_true(save->applied == 1 && save->skipped == 1 && save->locked_n == 0);
-        assert_true(save->fenced_n == 1 && save->fenced[0] == PID - 1);
+        assert_true(save->fenced_n == 1 && save->fenced[0] == PARTITION_ID - 1);
         assert_int_equal(wakes_n(), !around);
     }
     assert_int_equal(rescue_rows(NULL, 0, false)->applied, 0);
-    struct store_row row = contract_row(PID, "y", epoch, 1, "with tables");
+    struct store_row row = contract_row(PARTITION_ID, "y", epoch, 1, "with tables");
     row.tables = STORE_TABLES_STATE;
     q.r.u.save.rows = &row;
     q.r.u.save.rows_n = 1;

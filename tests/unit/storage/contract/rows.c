@@ -17,12 +17,12 @@ static const struct troupe_bytes kind_k = BYTES("k");
 static uint64_t open_with_all(struct contract_store *s, void **state)
 {
     struct contract_request q;
-    store_pid pids[CONTRACT_PARTITIONS];
-    for (store_pid i = 0; i < CONTRACT_PARTITIONS; i++)
-        pids[i] = i;
+    store_partition_id partition_ids[CONTRACT_PARTITIONS];
+    for (store_partition_id i = 0; i < CONTRACT_PARTITIONS; i++)
+        partition_ids[i] = i;
     bed_open(s, *state);
     contract_must_register(s, "a", 7);
-    assert_int_equal(contract_claim(s, &q, "a", 1, pids, CONTRACT_PARTITIONS), 0);
+    assert_int_equal(contract_claim(s, &q, "a", 1, partition_ids, CONTRACT_PARTITIONS), 0);
     uint64_t epoch = q.r.u.claim.claimed[0].epoch;
     contract_free(&q);
     return epoch;
@@ -62,7 +62,7 @@ static void saved_rows_are_loaded(void **state)
     assert_int_equal(q.r.u.load.rows[0].envelope.len, 0);
     contract_free(&q);
 
-    assert_false(contract_must_load(&s, &q, 6, "42")); /* the pid is part of the key */
+    assert_false(contract_must_load(&s, &q, 6, "42")); /* the partition id is part of the key */
     contract_free(&q);
     contract_close(&s);
 }
@@ -153,7 +153,7 @@ static void ids_may_be_any_utf8(void **state)
     uint64_t epoch = open_with_all(&s, state);
     for (size_t i = 0; i < IDS_N; i++) {
         states[i] = (uint8_t)i;
-        keys[i] = (struct store_key){.pid = 5, .kind = kind_k, .id = ids[i]};
+        keys[i] = (struct store_key){.partition_id = 5, .kind = kind_k, .id = ids[i]};
         rows[i] = (struct store_row){
             .key = keys[i], .epoch = epoch, .version = i, .state = {&states[i], 1}};
     }
@@ -233,7 +233,7 @@ static void states_of_a_mebibyte(void **state)
     for (size_t i = 0; i < N; i++) {
         states[i] = random_bytes(i, LEN);
         snprintf(names[i], sizeof names[i], "%zu", i);
-        rows[i] = contract_row((store_pid)(N - i), names[i], epoch, 1, "");
+        rows[i] = contract_row((store_partition_id)(N - i), names[i], epoch, 1, "");
         rows[i].state = troupe_bytes(states[i], LEN);
         rows[i].envelope = troupe_bytes(states[i] + i, LEN / 16);
         keys[i] = rows[i].key;
@@ -284,12 +284,13 @@ static void loads_of_4096_keys(void **state)
     size_t rows_n = 0;
     for (size_t i = 0; i < N; i++) {
         snprintf(names[i], sizeof names[i], "id-%zu", i * 7919 % N);
-        keys[i] = (struct store_key){.pid = (store_pid)(i * 31 % CONTRACT_PARTITIONS),
-                                     .kind = kind_k,
-                                     .id = {(uint8_t *)names[i], strlen(names[i])}};
+        keys[i] =
+            (struct store_key){.partition_id = (store_partition_id)(i * 31 % CONTRACT_PARTITIONS),
+                               .kind = kind_k,
+                               .id = {(uint8_t *)names[i], strlen(names[i])}};
         if (i % 3 == 0) /* will be missing */
             continue;
-        rows[rows_n] = contract_row(keys[i].pid, names[i], epoch, i, names[i]);
+        rows[rows_n] = contract_row(keys[i].partition_id, names[i], epoch, i, names[i]);
         rows[rows_n++].data = names[i];
     }
     assert_int_equal(contract_save(&s, &q, "a", 1, rows, rows_n), 0);
@@ -325,8 +326,8 @@ static void saves_of_4096_rows(void **state)
     for (uint64_t version = 1; version <= 2; version++) { /* inserts, then updates */
         for (size_t i = 0; i < N; i++) {
             snprintf(names[i], sizeof names[i], "id-%zu", i);
-            rows[i] = contract_row((store_pid)(i % CONTRACT_PARTITIONS), names[i], epoch, version,
-                                   names[i]);
+            rows[i] = contract_row((store_partition_id)(i % CONTRACT_PARTITIONS), names[i], epoch,
+                                   version, names[i]);
         }
         assert_int_equal(contract_save(&s, &q, "a", 1, rows, N), 0);
         assert_int_equal(q.r.u.save.applied, N);
@@ -467,13 +468,14 @@ static void fenced_partitions_are_reported_and_others_applied(void **state)
     assert_int_equal(q.r.u.save.fenced[2], CONTRACT_PARTITIONS + 7);
     contract_free(&q);
     const struct {
-        store_pid pid;
+        store_partition_id partition_id;
         const char *id;
         bool found;
     } then[] = {{10, "x", true},  {10, "y", true},  {12, "x", true},
                 {11, "x", false}, {11, "y", false}, {20, "x", false}};
     for (size_t i = 0; i < sizeof then / sizeof then[0]; i++) {
-        assert_int_equal(contract_must_load(&t, &q, then[i].pid, then[i].id), then[i].found);
+        assert_int_equal(contract_must_load(&t, &q, then[i].partition_id, then[i].id),
+                         then[i].found);
         contract_free(&q);
     }
     contract_close(&s);
@@ -507,7 +509,7 @@ static void empty_loads_and_saves(void **state)
 {
     struct contract_store s;
     struct contract_request q;
-    struct store_key key = {.pid = 5, .kind = kind_k, .id = BYTES("x")};
+    struct store_key key = {.partition_id = 5, .kind = kind_k, .id = BYTES("x")};
     struct store_row row = contract_row(5, "x", 1, 1, "s");
     bed_open(&s, *state);
     assert_int_equal(contract_load(&s, &q, &key, 1), 0); /* not even a cluster */

@@ -189,11 +189,14 @@ int contract_leave(struct contract_store *s, struct contract_request *q, const c
 }
 
 int contract_claim(struct contract_store *s, struct contract_request *q, const char *name,
-                   uint64_t generation, const store_pid *pids, size_t pids_n)
+                   uint64_t generation, const store_partition_id *partition_ids,
+                   size_t partition_ids_n)
 {
     contract_init(q, STORE_CLAIM);
-    q->r.u.claim = (struct store_claim){
-        .name = name, .generation = generation, .pids = pids, .pids_n = pids_n};
+    q->r.u.claim = (struct store_claim){.name = name,
+                                        .generation = generation,
+                                        .partition_ids = partition_ids,
+                                        .partition_ids_n = partition_ids_n};
     return contract_do(s, q);
 }
 
@@ -236,10 +239,11 @@ int contract_transfer(struct contract_store *s, struct contract_request *q, cons
     return contract_do(s, q);
 }
 
-int contract_history(struct contract_store *s, struct contract_request *q, store_pid pid)
+int contract_history(struct contract_store *s, struct contract_request *q,
+                     store_partition_id partition_id)
 {
     contract_init(q, STORE_HISTORY);
-    q->r.u.history.pid = pid;
+    q->r.u.history.partition_id = partition_id;
     return contract_do(s, q);
 }
 
@@ -266,11 +270,14 @@ int contract_owners(struct contract_store *s, struct contract_request *q)
     return contract_do(s, q);
 }
 
-int contract_recent(struct contract_store *s, struct contract_request *q, const store_pid *pid)
+int contract_recent(struct contract_store *s, struct contract_request *q,
+                    const store_partition_id *partition_id)
 {
     contract_init(q, STORE_RECENT);
-    q->r.u.recent = (struct store_recent){
-        .pids = pid, .pids_n = 1, .within_ms = 3600000, .rows_max = STORE_RECENT_MAX};
+    q->r.u.recent = (struct store_recent){.partition_ids = partition_id,
+                                          .partition_ids_n = 1,
+                                          .within_ms = 3600000,
+                                          .rows_max = STORE_RECENT_MAX};
     return contract_do(s, q);
 }
 
@@ -333,23 +340,25 @@ uint64_t contract_must_register(struct contract_store *s, const char *name, uint
 }
 
 uint64_t contract_must_claim(struct contract_store *s, const char *name, uint64_t generation,
-                             store_pid pid)
+                             store_partition_id partition_id)
 {
     struct contract_request q;
-    contract_claim(s, &q, name, generation, &pid, 1);
+    contract_claim(s, &q, name, generation, &partition_id, 1);
     must("claim", &q);
     assert_int_equal(q.r.u.claim.claimed_n, 1);
-    assert_int_equal(q.r.u.claim.claimed[0].pid, pid);
+    assert_int_equal(q.r.u.claim.claimed[0].partition_id, partition_id);
     uint64_t epoch = q.r.u.claim.claimed[0].epoch;
     contract_free(&q);
     return epoch;
 }
 
-struct store_row contract_row(store_pid pid, const char *id, uint64_t epoch, uint64_t version,
-                              const char *state)
+struct store_row contract_row(store_partition_id partition_id, const char *id, uint64_t epoch,
+                              uint64_t version, const char *state)
 {
     return (struct store_row){
-        .key = {.pid = pid, .kind = troupe_bytes("k", 1), .id = troupe_bytes_of(id)},
+        .key = {.partition_id = partition_id,
+                .kind = troupe_bytes("k", 1),
+                .id = troupe_bytes_of(id)},
         .epoch = epoch,
         .version = version,
         .state = troupe_bytes_of(state),
@@ -365,16 +374,17 @@ int contract_must_save(struct contract_store *s, const char *name, uint64_t gene
     const struct store_save *save = &q.r.u.save;
     assert_int_equal(save->applied + save->skipped + save->fenced_n, 1);
     if (save->fenced_n == 1)
-        assert_int_equal(save->fenced[0], row.key.pid);
+        assert_int_equal(save->fenced[0], row.key.partition_id);
     int outcome = save->fenced_n == 1 ? -1 : (int)save->applied;
     contract_free(&q);
     return outcome;
 }
 
-bool contract_must_load(struct contract_store *s, struct contract_request *q, store_pid pid,
-                        const char *id)
+bool contract_must_load(struct contract_store *s, struct contract_request *q,
+                        store_partition_id partition_id, const char *id)
 {
-    struct store_key key = {.pid = pid, .kind = troupe_bytes("k", 1), .id = troupe_bytes_of(id)};
+    struct store_key key = {
+        .partition_id = partition_id, .kind = troupe_bytes("k", 1), .id = troupe_bytes_of(id)};
     contract_load(s, q, &key, 1);
     must("load", q);
     return q->r.u.load.found[0];

@@ -85,7 +85,8 @@ int contract_renew(struct contract_store *s, struct contract_request *q, const c
 int contract_leave(struct contract_store *s, struct contract_request *q, const char *name,
                    uint64_t generation);
 int contract_claim(struct contract_store *s, struct contract_request *q, const char *name,
-                   uint64_t generation, const store_pid *pids, size_t pids_n);
+                   uint64_t generation, const store_partition_id *partition_ids,
+                   size_t partition_ids_n);
 int contract_evict(struct contract_store *s, struct contract_request *q, const char *name,
                    uint64_t generation, const struct store_node *target);
 int contract_drain(struct contract_store *s, struct contract_request *q, const char *name,
@@ -94,14 +95,16 @@ int contract_drain(struct contract_store *s, struct contract_request *q, const c
 int contract_transfer(struct contract_store *s, struct contract_request *q, const char *name,
                       uint64_t generation, const char *to, uint64_t to_generation,
                       const struct store_move *moves, size_t moves_n);
-int contract_history(struct contract_store *s, struct contract_request *q, store_pid pid);
+int contract_history(struct contract_store *s, struct contract_request *q,
+                     store_partition_id partition_id);
 int contract_load(struct contract_store *s, struct contract_request *q,
                   const struct store_key *keys, size_t keys_n);
 int contract_save(struct contract_store *s, struct contract_request *q, const char *name,
                   uint64_t generation, struct store_row *rows, size_t rows_n);
 int contract_owners(struct contract_store *s, struct contract_request *q);
 /* Of one partition, within the last hour. */
-int contract_recent(struct contract_store *s, struct contract_request *q, const store_pid *pid);
+int contract_recent(struct contract_store *s, struct contract_request *q,
+                    const store_partition_id *partition_id);
 
 /* ---- shorter still, for what has to work for the test to go on ---- */
 
@@ -116,15 +119,15 @@ void contract_must_renew(struct contract_store *s, const char *name, uint64_t ge
                          uint32_t ttl_ms);
 /* The epoch won, which must be the only answer. */
 uint64_t contract_must_claim(struct contract_store *s, const char *name, uint64_t generation,
-                             store_pid pid);
+                             store_partition_id partition_id);
 /* A row of kind "k" with a text as id and state. */
-struct store_row contract_row(store_pid pid, const char *id, uint64_t epoch, uint64_t version,
-                              const char *state);
+struct store_row contract_row(store_partition_id partition_id, const char *id, uint64_t epoch,
+                              uint64_t version, const char *state);
 /* Saves one row: 1 applied, 0 skipped, -1 fenced. */
 int contract_must_save(struct contract_store *s, const char *name, uint64_t generation,
                        struct store_row row);
 /* Loads one row into q; whether there is one. Its state is at q->r.u.load.rows[0]. */
-bool contract_must_load(struct contract_store *s, struct contract_request *q, store_pid pid,
-                        const char *id);
+bool contract_must_load(struct contract_store *s, struct contract_request *q,
+                        store_partition_id partition_id, const char *id);
 
 #endif

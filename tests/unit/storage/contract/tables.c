@@ -15,7 +15,7 @@ static void without_a_map_nothing_happens(void **state)
     rig_save_one(rig_row_of("x", 1, "{\"n\":1}"));
     assert_int_equal(rig.q.r.u.save.applied, 1);
     assert_int_equal(rig_changes(0, 10)->notes_n, 0);
-    assert_int_equal(rig_behind(rig.pids, CONTRACT_PARTITIONS)->kinds_n, 0);
+    assert_int_equal(rig_behind(rig.partition_ids, CONTRACT_PARTITIONS)->kinds_n, 0);
 }
 
 static void the_tables_keep_what_the_store_lacks(void **state)
@@ -118,7 +118,7 @@ static void a_refused_row_is_behind_and_fails_no_save(void **state)
     (void)state;
     struct store_row rows[] = {rig_row_of("good", 1, "{\"n\":1}"),
                                rig_row_of("bad", 1, "{\"n\":13}")};
-    store_pid other = (rig_key_of("bad").pid + 1) % CONTRACT_PARTITIONS;
+    store_partition_id other = (rig_key_of("bad").partition_id + 1) % CONTRACT_PARTITIONS;
     rig_use_map(false);
     rig_save(rows, 2);
     assert_int_equal(rig.q.r.u.save.applied, 2);
@@ -130,11 +130,12 @@ static void a_refused_row_is_behind_and_fails_no_save(void **state)
     assert_true(troupe_bytes_equal(b->kinds[0].id, troupe_bytes_of("bad")));
     assert_string_not_equal(b->kinds[0].why, "");
     uint64_t until_ns = uv_hrtime() + CONTRACT_DEADLINE_MS * UINT64_C(1000000);
-    while ((b = rig_behind(rig.pids, CONTRACT_PARTITIONS))->rows_n == 0 && uv_hrtime() < until_ns)
+    while ((b = rig_behind(rig.partition_ids, CONTRACT_PARTITIONS))->rows_n == 0 &&
+           uv_hrtime() < until_ns)
         uv_sleep(50);
     assert_true(b->rows_n == 1 && b->rows[0].epoch == rig.epoch && b->rows[0].version == 1);
     assert_true(troupe_bytes_equal(b->rows[0].key.id, troupe_bytes_of("bad")));
-    assert_int_equal(b->rows[0].key.pid, rig_key_of("bad").pid);
+    assert_int_equal(b->rows[0].key.partition_id, rig_key_of("bad").partition_id);
     assert_true(troupe_bytes_equal(b->rows[0].state, troupe_bytes_of("state")));
     assert_int_equal(rig_behind(&other, 1)->rows_n, 0);
 }
@@ -162,7 +163,7 @@ static void a_purged_entity_is_behind_until_it_is_gone(void **state)
     rig_begin(STORE_PURGE)->u.purge = (struct store_purge){
         .name = "a", .generation = 1, .epoch = rig.epoch, .key = rig_key_of("x")};
     rig_must_run();
-    const struct store_behind *b = rig_behind(rig.pids, CONTRACT_PARTITIONS);
+    const struct store_behind *b = rig_behind(rig.partition_ids, CONTRACT_PARTITIONS);
     assert_true(b->rows_n == 1 && b->rows[0].deleted && b->rows[0].version == 0);
     struct store_row gone = rig_row_of("x", 0, NULL);
     gone.epoch = b->rows[0].epoch;
@@ -192,7 +193,7 @@ static void what_breaks_the_specification_is_refused(void **state)
     (void)state;
     struct store_key key = rig_key_of("x");
     const uint64_t number = UINT64_MAX;
-    const store_pid pids[] = {2, 1};
+    const store_partition_id partition_ids[] = {2, 1};
     struct store_row row = rig_row_of("", 1, "{}");
     key.kind = troupe_bytes_of("other");
     assert_int_equal(rig_read_keys(&key, 1), TROUPE_EINVAL);
@@ -204,7 +205,7 @@ static void what_breaks_the_specification_is_refused(void **state)
     rig_begin(STORE_TABLES_WRITE)->u.tables_write = (struct store_tables_write){&row, 1};
     assert_int_equal(rig_run(), TROUPE_EINVAL);
     rig_begin(STORE_BEHIND)->u.behind =
-        (struct store_behind){.pids = pids, .pids_n = 2, .rows_max = 1};
+        (struct store_behind){.partition_ids = partition_ids, .partition_ids_n = 2, .rows_max = 1};
     assert_int_equal(rig_run(), TROUPE_EINVAL);
 }
 

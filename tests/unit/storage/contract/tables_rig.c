@@ -16,9 +16,9 @@ int rig_set_up(void **state)
     rig.bed.fixture->create(rig.bed.fixture, rig.bed.url);
     bed_open(&rig.s, &rig.bed);
     contract_must_register(&rig.s, "a", 7);
-    for (store_pid pid = 0; pid < CONTRACT_PARTITIONS; pid++)
-        rig.pids[pid] = pid;
-    int rc = contract_claim(&rig.s, &rig.q, "a", 1, rig.pids, CONTRACT_PARTITIONS);
+    for (store_partition_id partition_id = 0; partition_id < CONTRACT_PARTITIONS; partition_id++)
+        rig.partition_ids[partition_id] = partition_id;
+    int rc = contract_claim(&rig.s, &rig.q, "a", 1, rig.partition_ids, CONTRACT_PARTITIONS);
     rig.epoch = rc == 0 ? rig.q.r.u.claim.claimed[0].epoch : 0;
     return rc;
 }
@@ -69,7 +69,8 @@ void rig_must_run(void)
 struct store_key rig_key_of(const char *id)
 {
     struct store_key key = {.kind = troupe_bytes_of("k"), .id = troupe_bytes_of(id)};
-    key.pid = name_partition(name_hash(key.kind, key.id), name_partition_bits(CONTRACT_PARTITIONS));
+    key.partition_id =
+        name_partition(name_hash(key.kind, key.id), name_partition_bits(CONTRACT_PARTITIONS));
     return key;
 }
 
@@ -144,10 +145,10 @@ void rig_drop_all(void)
     }
 }
 
-const struct store_behind *rig_behind(const store_pid *pids, size_t n)
+const struct store_behind *rig_behind(const store_partition_id *partition_ids, size_t n)
 {
-    rig_begin(STORE_BEHIND)->u.behind =
-        (struct store_behind){.pids = pids, .pids_n = n, .rows_max = 10, .counts = true};
+    rig_begin(STORE_BEHIND)->u.behind = (struct store_behind){
+        .partition_ids = partition_ids, .partition_ids_n = n, .rows_max = 10, .counts = true};
     rig_must_run();
     return &rig.q.r.u.behind;
 }

@@ -11,7 +11,7 @@ extern struct tables_rig {
     struct contract_bed bed;
     struct contract_store s;
     struct contract_request q;
-    store_pid pids[CONTRACT_PARTITIONS];
+    store_partition_id partition_ids[CONTRACT_PARTITIONS];
     uint64_t epoch;
 } rig;
 
@@ -37,7 +37,7 @@ int rig_n_read(size_t i);
 const struct store_changes *rig_changes(uint64_t after, uint32_t rows_max);
 void rig_drop(const uint64_t *numbers, size_t n);
 void rig_drop_all(void);
-const struct store_behind *rig_behind(const store_pid *pids, size_t n);
+const struct store_behind *rig_behind(const store_partition_id *partition_ids, size_t n);
 
 /* Run the tests of KEEPER and of TRANSACT. Return the number of those that failed. */
 int store_contract_keeper_run(void);

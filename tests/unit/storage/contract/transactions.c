@@ -37,32 +37,33 @@ static struct store_request *begin(enum store_op op)
     return &q.r;
 }
 
-static struct store_row row(store_pid pid, const char *id, uint64_t version)
+static struct store_row row(store_partition_id partition_id, const char *id, uint64_t version)
 {
-    struct store_row made = contract_row(pid, id, epoch, version, "state");
+    struct store_row made = contract_row(partition_id, id, epoch, version, "state");
     made.stored = version > 1;
     return made;
 }
 
-static uint16_t owner_of(store_pid pid)
+static uint16_t owner_of(store_partition_id partition_id)
 {
-    return pid == THEIRS ? RUN_B : RUN_A;
+    return partition_id == THEIRS ? RUN_B : RUN_A;
 }
 
-static void add(uint16_t group, store_pid pid, const char *id, uint64_t version)
+static void add(uint16_t group, store_partition_id partition_id, const char *id, uint64_t version)
 {
-    commit_add(&c, group, owner_of(pid), row(pid, id, version));
+    commit_add(&c, group, owner_of(partition_id), row(partition_id, id, version));
 }
 
-static void save(store_pid pid, const char *id, uint64_t version)
+static void save(store_partition_id partition_id, const char *id, uint64_t version)
 {
-    assert_int_equal(contract_must_save(&s, pid == THEIRS ? "b" : "a", 1, row(pid, id, version)),
+    assert_int_equal(contract_must_save(&s, partition_id == THEIRS ? "b" : "a", 1,
+                                        row(partition_id, id, version)),
                      1);
 }
 
-static uint64_t version_of(store_pid pid, const char *id)
+static uint64_t version_of(store_partition_id partition_id, const char *id)
 {
-    return commit_stored_version(&s, row(pid, id, 0).key);
+    return commit_stored_version(&s, row(partition_id, id, 0).key);
 }
 
 static void rows_of_several_runs_are_written_and_repeated(void **state)
@@ -138,7 +139,7 @@ static void a_fenced_row_stops_only_its_group(void **state)
 static void a_transfer_fences_the_callers_own_rows(void **state)
 {
     start(state);
-    struct store_move move = {.pid = ALSO_OURS, .epoch = epoch};
+    struct store_move move = {.partition_id = ALSO_OURS, .epoch = epoch};
     for (uint64_t version = 1; version <= 3; version++) {
         commit_reset(&c);
         add(0, OURS, "x", version);
@@ -157,20 +158,20 @@ static void a_transfer_fences_the_callers_own_rows(void **state)
 static void a_newer_row_or_a_purge_mark_stops_a_group(void **state)
 {
     start(state);
-    for (store_pid pid = OURS; pid <= THEIRS; pid++) {
-        const char *id = pid == OURS ? "beside ours" : "beside theirs";
-        save(pid, "newer", 5);
+    for (store_partition_id partition_id = OURS; partition_id <= THEIRS; partition_id++) {
+        const char *id = partition_id == OURS ? "beside ours" : "beside theirs";
+        save(partition_id, "newer", 5);
         save(OURS, id, 1);
-        save(OURS, "free", pid);
+        save(OURS, "free", partition_id);
         commit_reset(&c);
         add(0, OURS, id, 2);
-        add(0, pid, "newer", 4);
-        add(1, OURS, "free", pid + 1);
+        add(0, partition_id, "newer", 4);
+        add(1, OURS, "free", partition_id + 1);
         commit_run(&s, &c);
         commit_expect(&c, 0, STORE_GROUP_OUTDATED, "newer");
         commit_expect(&c, 1, STORE_GROUP_WRITTEN, NULL);
-        assert_true(version_of(OURS, id) == 1 && version_of(pid, "newer") == 5);
-        assert_int_equal(version_of(OURS, "free"), pid + 1);
+        assert_true(version_of(OURS, id) == 1 && version_of(partition_id, "newer") == 5);
+        assert_int_equal(version_of(OURS, "free"), partition_id + 1);
     }
     begin(STORE_PURGE)->u.purge = (struct store_purge){.name = "a",
                                                        .generation = 1,
@@ -205,8 +206,8 @@ static void a_newer_row_or_a_purge_mark_stops_a_group(void **state)
 }
 
 /* Returns a row that must wake at `version`, and whose collection `number` gets one more entry. */
-static struct store_row busy_row(struct arena *a, store_pid pid, const char *id, uint64_t number,
-                                 uint64_t version)
+static struct store_row busy_row(struct arena *a, store_partition_id partition_id, const char *id,
+                                 uint64_t number, uint64_t version)
 {
     struct section_collection log = {.name = troupe_bytes_of("log"),
                                      .number = number,
@@ -214,7 +215,7 @@ static struct store_row busy_row(struct arena *a, store_pid pid, const char *id,
                                      .head = version - 1,
                                      .low = 1,
                                      .next = version};
-    struct store_row made = row(pid, id, version);
+    struct store_row made = row(partition_id, id, version);
     contract_push(a, &log, "entry");
     made.envelope = contract_section(a, &log, 1);
     made.plans = troupe_bytes_of("plans");
@@ -222,9 +223,10 @@ static struct store_row busy_row(struct arena *a, store_pid pid, const char *id,
     return made;
 }
 
-static size_t count_entries(store_pid pid, uint64_t number)
+static size_t count_entries(store_partition_id partition_id, uint64_t number)
 {
-    struct store_range range = {.pid = pid, .number = number, .limit = 10, .bytes_max = 1000};
+    struct store_range range = {
+        .partition_id = partition_id, .number = number, .limit = 10, .bytes_max = 1000};
     begin(STORE_ENTRIES)->u.entries = (struct store_entries){&range, 1};
     assert_int_equal(contract_do(&s, &q), 0);
     return range.entries_n;
@@ -232,9 +234,9 @@ static size_t count_entries(store_pid pid, uint64_t number)
 
 static size_t count_wakes(uint64_t until_ms)
 {
-    static const store_pid pids[] = {OURS, THEIRS};
-    begin(STORE_WAKES)->u.wakes =
-        (struct store_wakes){.pids = pids, .pids_n = 2, .until_ms = until_ms, .rows_max = 10};
+    static const store_partition_id partition_ids[] = {OURS, THEIRS};
+    begin(STORE_WAKES)->u.wakes = (struct store_wakes){
+        .partition_ids = partition_ids, .partition_ids_n = 2, .until_ms = until_ms, .rows_max = 10};
     assert_int_equal(contract_do(&s, &q), 0);
     return q.r.u.wakes.rows_n;
 }

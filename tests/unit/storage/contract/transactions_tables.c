@@ -16,7 +16,7 @@ static uint64_t version_of(const char *id)
 
 static uint64_t count_behind(void)
 {
-    const struct store_behind *behind = rig_behind(rig.pids, CONTRACT_PARTITIONS);
+    const struct store_behind *behind = rig_behind(rig.partition_ids, CONTRACT_PARTITIONS);
     return behind->kinds_n == 0 ? 0 : behind->kinds[0].entities_n;
 }
 
@@ -108,14 +108,14 @@ static void a_row_that_the_tables_keep_stops_its_group(void **state)
     assert_true(version_of("theirs") == 0 && version_of("beside") == 0 && rig_get("theirs") == 5);
     assert_true(rig_get("new") == 1 && rig_get("untouched") == 6);
     assert_true(rig_set("beside", 2) && !rig_set("new", 2));
-    assert_int_equal(rig_behind(rig.pids, CONTRACT_PARTITIONS)->kinds_n, 0);
+    assert_int_equal(rig_behind(rig.partition_ids, CONTRACT_PARTITIONS)->kinds_n, 0);
 
     commit_reset(&c);
     commit_add_resolve(&c, RUN_A, rig_row_of("theirs", 2, "{\"n\":1}"), 1);
     commit_run(&rig.s, &c);
     commit_expect(&c, 0, STORE_GROUP_OUTDATED, "theirs");
     assert_int_equal(rig_get("theirs"), 5);
-    assert_int_equal(rig_behind(rig.pids, CONTRACT_PARTITIONS)->kinds[0].conflicts_n, 1);
+    assert_int_equal(rig_behind(rig.partition_ids, CONTRACT_PARTITIONS)->kinds[0].conflicts_n, 1);
     commit_reset(&c);
 }
 

@@ -9,13 +9,14 @@
 enum { ROUNDS = 60, BATCH = 64, SHORT_TTL_MS = 2 };
 
 /* Who owns a partition by the map, NULL = nobody, and its epoch. */
-static const char *owner_of(struct contract_store *s, store_pid pid, uint64_t *epoch)
+static const char *owner_of(struct contract_store *s, store_partition_id partition_id,
+                            uint64_t *epoch)
 {
     static const char *const known[] = {"a", "b", "c"};
     struct contract_request q;
     const char *name = NULL;
     assert_int_equal(contract_owners(s, &q), 0);
-    const struct store_owner *owner = &q.r.u.owners.owners[pid];
+    const struct store_owner *owner = &q.r.u.owners.owners[partition_id];
     for (size_t i = 0; i < 3 && owner->node != UINT32_MAX; i++) {
         if (strcmp(q.r.u.owners.nodes[owner->node].name, known[i]) == 0)
             name = known[i];
@@ -26,24 +27,25 @@ static const char *owner_of(struct contract_store *s, store_pid pid, uint64_t *e
 }
 
 /* Owned by whom it should be, at that epoch. */
-static void assert_owner(struct contract_store *s, store_pid pid, const char *name, uint64_t epoch)
+static void assert_owner(struct contract_store *s, store_partition_id partition_id,
+                         const char *name, uint64_t epoch)
 {
     uint64_t is;
-    assert_string_equal(owner_of(s, pid, &is), name);
+    assert_string_equal(owner_of(s, partition_id, &is), name);
     assert_true(is == epoch);
 }
 
 /* One partition from one first run to another: its new epoch, 0 when it was left out. */
 static uint64_t transfer_one(struct contract_store *s, const char *name, const char *to,
-                             store_pid pid, uint64_t epoch)
+                             store_partition_id partition_id, uint64_t epoch)
 {
     struct contract_request q;
-    struct store_move move = {.pid = pid, .epoch = epoch};
+    struct store_move move = {.partition_id = partition_id, .epoch = epoch};
     assert_int_equal(contract_transfer(s, &q, name, 1, to, 1, &move, 1), 0);
     const struct store_transfer *t = &q.r.u.transfer;
     assert_true(t->moved_n <= 1);
     uint64_t now = t->moved_n == 0 ? 0 : t->moved[0].epoch;
-    assert_true(now == 0 || t->moved[0].pid == pid);
+    assert_true(now == 0 || t->moved[0].partition_id == partition_id);
     contract_free(&q);
     return now;
 }
@@ -60,12 +62,12 @@ static void transferred_partitions_change_owner(void **state)
 {
     struct contract_store s, t;
     struct contract_request q;
-    store_pid pids[] = {3, 5, 9};
+    store_partition_id partition_ids[] = {3, 5, 9};
     bed_open(&s, *state);
     bed_open(&t, *state);
     contract_must_register(&s, "a", 7);
     contract_must_register(&t, "b", 8);
-    assert_int_equal(contract_claim(&s, &q, "a", 1, pids, 3), 0);
+    assert_int_equal(contract_claim(&s, &q, "a", 1, partition_ids, 3), 0);
     uint64_t epoch = q.r.u.claim.claimed[0].epoch;
     contract_free(&q);
     assert_int_equal(contract_must_save(&s, "a", 1, contract_row(3, "x", epoch, 1, "last")), 1);
@@ -74,7 +76,7 @@ static void transferred_partitions_change_owner(void **state)
     assert_int_equal(contract_transfer(&s, &q, "a", 1, "b", 1, moves, 2), 0);
     assert_int_equal(q.r.u.transfer.moved_n, 2);
     for (size_t i = 0; i < 2; i++) {
-        assert_int_equal(q.r.u.transfer.moved[i].pid, moves[i].pid);
+        assert_int_equal(q.r.u.transfer.moved[i].partition_id, moves[i].partition_id);
         assert_true(q.r.u.transfer.moved[i].epoch == epoch + 1);
     }
     contract_free(&q);
@@ -90,7 +92,7 @@ static void transferred_partitions_change_owner(void **state)
     contract_free(&q);
     assert_int_equal(contract_must_save(&t, "b", 1, contract_row(3, "x", epoch + 1, 0, "mine")), 1);
 
-    assert_int_equal(contract_claim(&s, &q, "a", 1, pids, 3), 0); /* b lives */
+    assert_int_equal(contract_claim(&s, &q, "a", 1, partition_ids, 3), 0); /* b lives */
     assert_int_equal(q.r.u.claim.claimed_n, 1);
     contract_free(&q);
     assert_true(contract_must_claim(&t, "b", 1, 3) == epoch + 1); /* its own already */
@@ -136,7 +138,7 @@ static void what_is_not_ours_is_left_out(void **state)
                                  {UINT32_MAX, epoch}};
     assert_int_equal(contract_transfer(&s, &q, "a", 1, "c", 1, moves, 6), 0);
     assert_int_equal(q.r.u.transfer.moved_n, 1);
-    assert_int_equal(q.r.u.transfer.moved[0].pid, 5);
+    assert_int_equal(q.r.u.transfer.moved[0].partition_id, 5);
     contract_free(&q);
     assert_owner(&s, 6, "b", of_b);
     assert_null(owner_of(&s, 4, &of_b));
@@ -156,7 +158,7 @@ static void both_runs_must_be_active(void **state)
 {
     struct contract_store s;
     struct contract_request q;
-    struct store_move move = {.pid = 5, .epoch = 1};
+    struct store_move move = {.partition_id = 5, .epoch = 1};
     bed_open(&s, *state);
     assert_int_equal(contract_transfer(&s, &q, "a", 1, "b", 1, &move, 1), TROUPE_EFENCED);
     contract_free(&q);
@@ -242,15 +244,15 @@ static void bad_transfers_are_invalid(void **state)
     bad[n] = ok;
     bad[n++].to_generation = UINT64_MAX;
     bad[n] = ok;
-    bad[n++].moves_n = STORE_PIDS_MAX + 1;
+    bad[n++].moves_n = STORE_PARTITION_IDS_MAX + 1;
     for (size_t i = 0; i < n; i++)
         assert_int_equal(transfer_of(&s, bad[i]), TROUPE_EINVAL);
 
     contract_init(&q, STORE_TRANSFER); /* no room for the answer: nothing is changed */
     arena_init(&q.arena, 16, 16);
     static struct store_move many[BATCH];
-    for (store_pid pid = 0; pid < BATCH; pid++)
-        many[pid] = (struct store_move){.pid = pid, .epoch = epoch};
+    for (store_partition_id partition_id = 0; partition_id < BATCH; partition_id++)
+        many[partition_id] = (struct store_move){.partition_id = partition_id, .epoch = epoch};
     q.r.u.transfer = ok;
     q.r.u.transfer.moves = many;
     q.r.u.transfer.moves_n = BATCH;
@@ -307,7 +309,7 @@ static void saves_and_transfers(void **state)
     for (uint64_t i = 0; i < ROUNDS; i++) {
         size_t from = i % 2, to = 1 - from;
         struct store_row row = contract_row(5, "x", epoch, 1, "before");
-        struct store_move move = {.pid = 5, .epoch = epoch};
+        struct store_move move = {.partition_id = 5, .epoch = epoch};
         assert_int_equal(contract_must_save(&s[from], names[from], 1, row), 1);
         row.version = 2;
         contract_init(&save, STORE_SAVE);
@@ -353,11 +355,11 @@ static void eviction_of_a_side(void **state, bool of_giver)
     contract_must_register(&t, "c", 9);
     for (uint64_t i = 0; i < ROUNDS; i++) {
         struct contract_request q;
-        store_pid pid = (store_pid)i;
+        store_partition_id partition_id = (store_partition_id)i;
         uint64_t a = contract_must_register(&s, "a", 100 + i);
         uint64_t b = contract_must_register(&s, "b", 100 + i);
-        uint64_t epoch = contract_must_claim(&s, "a", a, pid);
-        struct store_move move = {.pid = pid, .epoch = epoch};
+        uint64_t epoch = contract_must_claim(&s, "a", a, partition_id);
+        struct store_move move = {.partition_id = partition_id, .epoch = epoch};
         contract_must_renew(&s, of_giver ? "a" : "b", of_giver ? a : b, SHORT_TTL_MS);
         struct store_node target = contract_wait_expired(&t, of_giver ? "a" : "b");
         contract_init(&evict, STORE_EVICT);
@@ -385,8 +387,8 @@ static void eviction_of_a_side(void **state, bool of_giver)
         assert_true(evict.r.u.evict.evicted);
         bool was_moved = transfer.r.error == 0 && transfer.r.u.transfer.moved_n == 1;
         assert_int_equal(transfer.r.error, of_giver && !was_moved ? TROUPE_EFENCED : 0);
-        assert_owner(&t, pid, was_moved ? "b" : "a", epoch + was_moved);
-        assert_int_equal(contract_claim(&t, &q, "c", 1, &pid, 1), 0);
+        assert_owner(&t, partition_id, was_moved ? "b" : "a", epoch + was_moved);
+        assert_int_equal(contract_claim(&t, &q, "c", 1, &partition_id, 1), 0);
         assert_int_equal(q.r.u.claim.claimed_n,
                          of_giver != was_moved); /* free: its owner is dead */
         contract_free(&q);
@@ -418,23 +420,24 @@ static size_t moves_of(struct contract_store *s, const char *name, struct store_
     size_t n = 0;
     assert_int_equal(contract_owners(s, &q), 0);
     const struct store_owners *map = &q.r.u.owners;
-    for (store_pid pid = 0; pid < BATCH; pid++) {
-        const struct store_owner *o = &map->owners[pid];
+    for (store_partition_id partition_id = 0; partition_id < BATCH; partition_id++) {
+        const struct store_owner *o = &map->owners[partition_id];
         if (o->node != UINT32_MAX && strcmp(map->nodes[o->node].name, name) == 0)
-            moves[n++] = (struct store_move){.pid = pid, .epoch = o->epoch};
+            moves[n++] = (struct store_move){.partition_id = partition_id, .epoch = o->epoch};
     }
     contract_free(&q);
     return n;
 }
 
-static void claim_batch(struct contract_store *s, const char *name, store_pid first, store_pid step)
+static void claim_batch(struct contract_store *s, const char *name, store_partition_id first,
+                        store_partition_id step)
 {
     struct contract_request q;
-    store_pid pids[BATCH];
+    store_partition_id partition_ids[BATCH];
     size_t n = 0;
-    for (store_pid pid = first; pid < BATCH; pid += step)
-        pids[n++] = pid;
-    assert_int_equal(contract_claim(s, &q, name, 1, pids, n), 0);
+    for (store_partition_id partition_id = first; partition_id < BATCH; partition_id += step)
+        partition_ids[n++] = partition_id;
+    assert_int_equal(contract_claim(s, &q, name, 1, partition_ids, n), 0);
     assert_int_equal(q.r.u.claim.claimed_n, n);
     contract_free(&q);
 }
@@ -446,7 +449,7 @@ static void assert_moved(struct contract_store *s, const struct contract_request
     const struct store_transfer *t = &q->r.u.transfer;
     assert_int_equal(contract_owners(s, &map), 0);
     for (size_t i = 0; i < t->moved_n; i++) {
-        const struct store_owner *o = &map.r.u.owners.owners[t->moved[i].pid];
+        const struct store_owner *o = &map.r.u.owners.owners[t->moved[i].partition_id];
         assert_string_equal(map.r.u.owners.nodes[o->node].name, t->to);
         assert_true(o->epoch == t->moved[i].epoch);
     }
@@ -520,7 +523,7 @@ static void transfers_and_claims(void **state)
     struct contract_store s, t;
     struct contract_request claim, transfer;
     struct store_move moves[BATCH];
-    store_pid pids[BATCH];
+    store_partition_id partition_ids[BATCH];
     struct dice dice = dice_new(0xC1A1);
     bed_open(&s, *state);
     bed_open(&t, *state);
@@ -528,15 +531,15 @@ static void transfers_and_claims(void **state)
     contract_must_register(&s, "b", 8);
     contract_must_register(&t, "c", 9);
     claim_batch(&s, "a", 0, 1);
-    for (store_pid pid = 0; pid < BATCH; pid++)
-        pids[pid] = pid;
+    for (store_partition_id partition_id = 0; partition_id < BATCH; partition_id++)
+        partition_ids[partition_id] = partition_id;
     for (uint64_t i = 0; i < ROUNDS; i++) {
         const char *from = i % 2 == 0 ? "a" : "b", *to = i % 2 == 0 ? "b" : "a";
         size_t n = moves_of(&s, from, moves);
         assert_int_equal(n, BATCH);
         contract_init(&claim, STORE_CLAIM);
-        claim.r.u.claim =
-            (struct store_claim){.name = "c", .generation = 1, .pids = pids, .pids_n = BATCH};
+        claim.r.u.claim = (struct store_claim){
+            .name = "c", .generation = 1, .partition_ids = partition_ids, .partition_ids_n = BATCH};
         bool claim_first = dice_below(&dice, 2) == 0;
         if (claim_first)
             contract_submit(&t, &claim);

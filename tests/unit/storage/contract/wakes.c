@@ -9,29 +9,30 @@ enum { PAGES_MAX = 1000, TEXT_BYTES = 4096 };
 /* A handle on which run 1 of "a" owns partitions 1 to 3, all at the epoch that is returned. */
 static uint64_t open_with_some(struct contract_store *s, void **state)
 {
-    static const store_pid pids[] = {1, 2, 3};
+    static const store_partition_id partition_ids[] = {1, 2, 3};
     struct contract_request q;
     bed_open(s, *state);
     contract_must_register(s, "a", 7);
-    assert_int_equal(contract_claim(s, &q, "a", 1, pids, 3), 0);
+    assert_int_equal(contract_claim(s, &q, "a", 1, partition_ids, 3), 0);
     uint64_t epoch = q.r.u.claim.claimed[0].epoch;
     contract_free(&q);
     return epoch;
 }
 
-static struct store_row planned_row(store_pid pid, const char *id, uint64_t epoch, uint64_t version,
-                                    struct store_wake wake)
+static struct store_row planned_row(store_partition_id partition_id, const char *id, uint64_t epoch,
+                                    uint64_t version, struct store_wake wake)
 {
-    struct store_row row = contract_row(pid, id, epoch, version, "x");
+    struct store_row row = contract_row(partition_id, id, epoch, version, "x");
     row.wake = wake;
     row.wake.changed = true;
     return row;
 }
 
-static void must_plan(struct contract_store *s, store_pid pid, const char *id, uint64_t epoch,
-                      uint64_t version, struct store_wake wake)
+static void must_plan(struct contract_store *s, store_partition_id partition_id, const char *id,
+                      uint64_t epoch, uint64_t version, struct store_wake wake)
 {
-    assert_int_equal(contract_must_save(s, "a", 1, planned_row(pid, id, epoch, version, wake)), 1);
+    assert_int_equal(
+        contract_must_save(s, "a", 1, planned_row(partition_id, id, epoch, version, wake)), 1);
 }
 
 static int look(struct contract_store *s, struct contract_request *q,
@@ -46,17 +47,21 @@ static void add_wake(char text[TEXT_BYTES], const struct store_wake_row *row)
 {
     size_t len = strlen(text);
     assert_false(row->wake.changed);
-    snprintf(text + len, TEXT_BYTES - len, "%s%u/%.*s/%.*s@%llu", len == 0 ? "" : " ", row->key.pid,
-             (int)row->key.kind.len, (const char *)row->key.kind.data, (int)row->key.id.len,
-             (const char *)row->key.id.data, (unsigned long long)row->wake.due_ms);
+    snprintf(text + len, TEXT_BYTES - len, "%s%u/%.*s/%.*s@%llu", len == 0 ? "" : " ",
+             row->key.partition_id, (int)row->key.kind.len, (const char *)row->key.kind.data,
+             (int)row->key.id.len, (const char *)row->key.id.data,
+             (unsigned long long)row->wake.due_ms);
 }
 
-/* All that must wake until then, "pid/kind/id@due …", in pages of so many rows. */
-static void find(struct contract_store *s, const store_pid *pids, size_t pids_n, uint64_t until_ms,
-                 uint32_t rows_max, char text[TEXT_BYTES])
+/* All that must wake until then, "partition/kind/id@due …", in pages of so many rows. */
+static void find(struct contract_store *s, const store_partition_id *partition_ids,
+                 size_t partition_ids_n, uint64_t until_ms, uint32_t rows_max,
+                 char text[TEXT_BYTES])
 {
-    struct store_wakes question = {
-        .pids = pids, .pids_n = pids_n, .until_ms = until_ms, .rows_max = rows_max};
+    struct store_wakes question = {.partition_ids = partition_ids,
+                                   .partition_ids_n = partition_ids_n,
+                                   .until_ms = until_ms,
+                                   .rows_max = rows_max};
     struct contract_request pages[2];
     text[0] = '\0';
     for (int n = 0;; n++) { /* where to go on lies in the answer before */
@@ -74,31 +79,31 @@ static void find(struct contract_store *s, const store_pid *pids, size_t pids_n,
             return;
         }
         question.after = answer->rows[answer->rows_n - 1];
-        while (question.pids[0] != question.after.key.pid) {
-            question.pids++;
-            question.pids_n--;
+        while (question.partition_ids[0] != question.after.key.partition_id) {
+            question.partition_ids++;
+            question.partition_ids_n--;
         }
     }
 }
 
-static void assert_wakes(struct contract_store *s, const store_pid *pids, size_t pids_n,
-                         uint64_t until_ms, const char *wanted)
+static void assert_wakes(struct contract_store *s, const store_partition_id *partition_ids,
+                         size_t partition_ids_n, uint64_t until_ms, const char *wanted)
 {
     static const uint32_t pages[] = {1, 2, 3, STORE_WAKES_MAX};
     char text[TEXT_BYTES];
     for (size_t i = 0; i < sizeof pages / sizeof pages[0]; i++) {
-        find(s, pids, pids_n, until_ms, pages[i], text);
+        find(s, partition_ids, partition_ids_n, until_ms, pages[i], text);
         assert_string_equal(text, wanted);
     }
 }
 
-static const store_pid ALL[] = {1, 2, 3};
+static const store_partition_id ALL[] = {1, 2, 3};
 
 static void who_must_wake_is_found(void **state)
 {
-    static const store_pid two[] = {2, 3}, far[] = {4000000};
+    static const store_partition_id two[] = {2, 3}, far[] = {4000000};
     static const struct {
-        store_pid pid;
+        store_partition_id partition_id;
         const char *id;
         uint64_t due_ms;
     } rows[] = {{3, "b", 5},
@@ -112,7 +117,7 @@ static void who_must_wake_is_found(void **state)
     uint64_t epoch = open_with_some(&s, state);
     assert_wakes(&s, ALL, 3, STORE_WAKE_NEVER - 1, "");
     for (size_t i = 0; i < sizeof rows / sizeof rows[0]; i++)
-        must_plan(&s, rows[i].pid, rows[i].id, epoch, 1,
+        must_plan(&s, rows[i].partition_id, rows[i].id, epoch, 1,
                   (struct store_wake){.due_ms = rows[i].due_ms, .reminders_n = 1});
     assert_wakes(&s, ALL, 3, STORE_WAKE_NEVER - 1,
                  "1/k/B@20 1/k/aa@20 1/k/a@900 2/k/x@7 3/k/a@5 3/k/b@5");
@@ -176,8 +181,8 @@ static void what_is_not_applied_wakes_nobody(void **state)
     contract_free(&q);
     rows[0] = planned_row(1, "kept", epoch, 4, (struct store_wake){0});
     assert_int_equal(contract_must_save(&s, "a", 1, rows[0]), 0);
-    static const store_pid pids[] = {1, 2, 3, 6};
-    assert_wakes(&s, pids, 4, 100, "1/k/new@2 1/k/kept@9 3/k/other@4");
+    static const store_partition_id partition_ids[] = {1, 2, 3, 6};
+    assert_wakes(&s, partition_ids, 4, 100, "1/k/new@2 1/k/kept@9 3/k/other@4");
     contract_close(&s);
 }
 
@@ -315,13 +320,14 @@ static void assert_wakes_refused(struct contract_store *s, const struct store_wa
 
 static void wrong_questions_are_refused(void **state)
 {
-    static const store_pid twice[] = {1, 1}, one[] = {1};
-    struct store_wakes good = {.pids = one, .pids_n = 1, .until_ms = 5, .rows_max = 10};
+    static const store_partition_id twice[] = {1, 1}, one[] = {1};
+    struct store_wakes good = {
+        .partition_ids = one, .partition_ids_n = 1, .until_ms = 5, .rows_max = 10};
     struct contract_store s;
     open_with_some(&s, state);
     struct store_wakes q = good;
-    q.pids = twice;
-    q.pids_n = 2;
+    q.partition_ids = twice;
+    q.partition_ids_n = 2;
     assert_wakes_refused(&s, &q);
     q = good;
     q.rows_max = STORE_WAKES_MAX + 1;
@@ -332,8 +338,8 @@ static void wrong_questions_are_refused(void **state)
     q.until_ms = STORE_WAKE_NEVER;
     assert_wakes_refused(&s, &q);
     q = good;
-    q.after.key =
-        (struct store_key){.pid = 2, .kind = troupe_bytes_of("k"), .id = troupe_bytes_of("a")};
+    q.after.key = (struct store_key){
+        .partition_id = 2, .kind = troupe_bytes_of("k"), .id = troupe_bytes_of("a")};
     assert_wakes_refused(&s, &q);
     static const struct store_planned lists[] = {
         {.rows_max = 0},

@@ -208,7 +208,7 @@ static void a_failover_ends_row_locks(void **state)
 /* The new server's row is older, and so is when it must wake. */
 static void a_failover_loses_plans_and_wake_together(void **state)
 {
-    static const store_pid five = 5;
+    static const store_partition_id five = 5;
     struct contract_store s, t;
     struct contract_request q;
     (void)state;
@@ -228,7 +228,8 @@ static void a_failover_loses_plans_and_wake_together(void **state)
     assert_true(troupe_bytes_equal(q.r.u.load.rows[0].plans, troupe_bytes_of("first")));
     contract_free(&q);
     contract_init(&q, STORE_WAKES);
-    q.r.u.wakes = (struct store_wakes){.pids = &five, .pids_n = 1, .until_ms = 99, .rows_max = 9};
+    q.r.u.wakes = (struct store_wakes){
+        .partition_ids = &five, .partition_ids_n = 1, .until_ms = 99, .rows_max = 9};
     assert_int_equal(contract_do(&s, &q), 0);
     assert_int_equal(q.r.u.wakes.rows_n, 1);
     assert_int_equal(q.r.u.wakes.rows[0].wake.due_ms, 10);

@@ -19,7 +19,7 @@ struct job {
     struct contract_request q;
     struct store_row rows[ROWS];
     char ids[ROWS][16];
-    store_pid pid;
+    store_partition_id partition_id;
     uint64_t version;
     bool is_claim;
 };
@@ -30,7 +30,7 @@ static void job_init(struct job *j, bool is_claim, uint64_t epoch, uint64_t n)
 {
     j->is_claim = is_claim;
     j->version = n;
-    j->pid = (store_pid)(10 + n % 200);
+    j->partition_id = (store_partition_id)(10 + n % 200);
     contract_init(&j->q, is_claim ? STORE_CLAIM : STORE_SAVE);
     memset(big_state, 's', sizeof big_state - 1);
     for (size_t i = 0; i < ROWS; i++) {
@@ -38,8 +38,8 @@ static void job_init(struct job *j, bool is_claim, uint64_t epoch, uint64_t n)
         j->rows[i] = contract_row(5, j->ids[i], epoch, n, big_state);
     }
     if (is_claim)
-        j->q.r.u.claim =
-            (struct store_claim){.name = "a", .generation = 1, .pids = &j->pid, .pids_n = 1};
+        j->q.r.u.claim = (struct store_claim){
+            .name = "a", .generation = 1, .partition_ids = &j->partition_id, .partition_ids_n = 1};
     else
         j->q.r.u.save =
             (struct store_save){.name = "a", .generation = 1, .rows = j->rows, .rows_n = ROWS};
@@ -52,7 +52,7 @@ static bool job_is_done(struct contract_store *other, const struct job *j)
     size_t n = 0, all = j->is_claim ? 1 : ROWS;
     if (j->is_claim) {
         assert_int_equal(contract_owners(other, &q), 0);
-        n = q.r.u.owners.owners[j->pid].node != UINT32_MAX;
+        n = q.r.u.owners.owners[j->partition_id].node != UINT32_MAX;
     } else {
         struct store_key keys[ROWS];
         for (size_t i = 0; i < ROWS; i++)

@@ -248,7 +248,7 @@ static void make_first_version(const char *url)
              "INSERT INTO entity VALUES (1, 5, 'k', 'x', 4, 1, 0, x'41', x'')");
 }
 
-static void assert_recent(struct contract_store *s, store_pid pid, size_t n)
+static void assert_recent(struct contract_store *s, store_partition_id pid, size_t n)
 {
     struct contract_request q;
     assert_int_equal(contract_recent(s, &q, &pid), 0);
@@ -441,7 +441,7 @@ static void rows_that_make_no_sense_are_errors(void **state)
     struct contract_bed *bed = *state;
     struct contract_store s;
     struct contract_request q;
-    store_pid pid = 5;
+    store_partition_id pid = 5;
     struct store_key key = contract_row(5, "x", 0, 0, "").key;
     make_database(bed->url);
     open_raw(&s, bed->url);
@@ -479,8 +479,8 @@ static void rows_that_make_no_sense_are_errors(void **state)
             if (cases[i].op == STORE_LOAD)
                 q.r.u.load = (struct store_load){.keys = &key, .keys_n = 1};
             else if (cases[i].op == STORE_CLAIM)
-                q.r.u.claim =
-                    (struct store_claim){.name = "a", .generation = 1, .pids = &pid, .pids_n = 1};
+                q.r.u.claim = (struct store_claim){
+                    .name = "a", .generation = 1, .partition_ids = &pid, .partition_ids_n = 1};
             else if (cases[i].op == STORE_REGISTER)
                 q.r.u.reg = (struct store_register){
                     .name = "a", .incarnation = 1, .addr = "a:1", .ttl_ms = CONTRACT_TTL_MS};

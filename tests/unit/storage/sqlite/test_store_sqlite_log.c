@@ -55,10 +55,11 @@ static uint64_t open_store(struct contract_store *s, const char *url)
     contract_open(s, &sqlite_fixture, url, "c", CONTRACT_PARTITIONS);
     uint64_t generation = contract_must_register(s, "a", 1);
     struct contract_request q;
-    contract_load(
-        s, &q,
-        &(struct store_key){.pid = 5, .kind = troupe_bytes_of("k"), .id = troupe_bytes_of("none")},
-        1); /* all three connections have the log */
+    contract_load(s, &q,
+                  &(struct store_key){.partition_id = 5,
+                                      .kind = troupe_bytes_of("k"),
+                                      .id = troupe_bytes_of("none")},
+                  1); /* all three connections have the log */
     contract_free(&q);
     return contract_must_claim(s, "a", generation, 5);
 }

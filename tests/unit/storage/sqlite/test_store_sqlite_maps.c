@@ -6,7 +6,7 @@
 
 #include "tests/unit/storage/sqlite/sqlite_maps.h"
 
-enum { PID = 5, ROWS_MAX = 40 };
+enum { PARTITION_ID = 5, ROWS_MAX = 40 };
 
 #define N(array) (sizeof(array) / sizeof((array)[0]))
 #define HEAD     "-- kind: k\n"
@@ -23,7 +23,7 @@ static int set_up(void **state)
     url = ((struct contract_bed *)*state)->url;
     bed_open(&s, *state);
     contract_must_register(&s, "a", 7);
-    contract_must_claim(&s, "a", 1, PID);
+    contract_must_claim(&s, "a", 1, PARTITION_ID);
     contract_init(&q, STORE_SAVE);
     return 0;
 }
@@ -73,7 +73,7 @@ static void save(const int *ns, size_t n)
     for (size_t i = 0; i < n; i++) {
         snprintf(ids[i], sizeof ids[i], "%zu", i + 1);
         snprintf(states[i], sizeof states[i], "{\"n\":%d}", ns[i]);
-        rows[i] = contract_row(PID, ids[i], 1, ++version, "state");
+        rows[i] = contract_row(PARTITION_ID, ids[i], 1, ++version, "state");
         rows[i].tables = STORE_TABLES_STATE;
         rows[i].json = troupe_bytes_of(states[i]);
     }
@@ -92,7 +92,7 @@ static void save(const int *ns, size_t n)
 static const char *read_state(const char *id)
 {
     static char json[STORE_ERRMSG_BYTES];
-    struct store_key key = {PID, troupe_bytes_of("k"), troupe_bytes_of(id)};
+    struct store_key key = {PARTITION_ID, troupe_bytes_of("k"), troupe_bytes_of(id)};
     begin(STORE_TABLES_READ)->u.tables_read =
         (struct store_tables_read){.kind = key.kind, .keys = &key, .keys_n = 1};
     contract_submit(&s, &q);
@@ -388,7 +388,7 @@ static void only_the_application_is_a_writer(void **state)
 /* Gives back the entity "1", which `save` has written. Returns the end of the move. */
 static int give_back(void)
 {
-    struct store_row row = contract_row(PID, "1", 1, INT64_MAX, "");
+    struct store_row row = contract_row(PARTITION_ID, "1", 1, INT64_MAX, "");
     struct store_keeper_move move = {
         .saved_version = strtoull(value_of("SELECT version FROM entity"), NULL, 10)};
     uint32_t revision = (uint32_t)strtoul(value_of("SELECT revision FROM troupe_map"), NULL, 10);
@@ -429,7 +429,7 @@ static void a_slow_take_lets_go_of_the_lock_and_goes_on_when_repeated(void **sta
     uint32_t revision = q.r.u.tables_read.revision;
     for (int i = 0; i < SLOW_N; i++) {
         snprintf(ids[i], sizeof ids[i], "%d", 1000 + i);
-        rows[i] = contract_row(PID, ids[i], 1, 1, "state");
+        rows[i] = contract_row(PARTITION_ID, ids[i], 1, 1, "state");
         moves[i].was = troupe_bytes_of("{\"n\":1}");
     }
     size_t before = 0;

@@ -34,8 +34,8 @@ struct ack {
 
 /* ---- the node ---- */
 
-static void lane_rows(struct store_row *rows, char ids[ROWS][16], store_pid pid, uint64_t epoch,
-                      uint64_t version)
+static void lane_rows(struct store_row *rows, char ids[ROWS][16], store_partition_id pid,
+                      uint64_t epoch, uint64_t version)
 {
     for (size_t i = 0; i < ROWS; i++) {
         snprintf(ids[i], sizeof ids[i], "row-%zu", i);
@@ -44,7 +44,7 @@ static void lane_rows(struct store_row *rows, char ids[ROWS][16], store_pid pid,
 }
 
 /* Saves in all streams, n versions in each (0: for ever). */
-static int node_main(const char *url, const char *name, uint64_t n, store_pid base)
+static int node_main(const char *url, const char *name, uint64_t n, store_partition_id base)
 {
     static struct contract_store s;
     static struct contract_request saves[LANES], renewal;
@@ -54,7 +54,7 @@ static int node_main(const char *url, const char *name, uint64_t n, store_pid ba
     contract_open(&s, &sqlite_fixture, url, "c", CONTRACT_PARTITIONS);
     uint64_t generation = contract_must_register(&s, name, (uint64_t)getpid());
     for (size_t l = 0; l < LANES; l++) {
-        epochs[l] = contract_must_claim(&s, name, generation, base + (store_pid)l);
+        epochs[l] = contract_must_claim(&s, name, generation, base + (store_partition_id)l);
         contract_init(&saves[l], STORE_SAVE);
         saves[l].done = true;
     }
@@ -75,7 +75,7 @@ static int node_main(const char *url, const char *name, uint64_t n, store_pid ba
                 continue;
             }
             arena_reset(&saves[l].arena);
-            lane_rows(rows[l], ids[l], base + (store_pid)l, epochs[l], version[l]);
+            lane_rows(rows[l], ids[l], base + (store_partition_id)l, epochs[l], version[l]);
             saves[l].r.u.save = (struct store_save){
                 .name = name, .generation = generation, .rows = rows[l], .rows_n = ROWS};
             contract_submit(&s, &saves[l]);
@@ -100,7 +100,7 @@ static int guest_main(const char *url)
     contract_free(&q);
     bool fenced = contract_renew(&s, &q, "guest", 1) == TROUPE_EFENCED;
     contract_free(&q);
-    fenced &= contract_claim(&s, &q, "guest", 1, &(store_pid){1}, 1) == TROUPE_EFENCED;
+    fenced &= contract_claim(&s, &q, "guest", 1, &(store_partition_id){1}, 1) == TROUPE_EFENCED;
     contract_free(&q);
     /* With all outputs closed, the test reads the end of the pipe if a guest has died. */
     bool told = write(STDOUT_FILENO, &byte, 1) == 1 && close(STDOUT_FILENO) == 0 &&
@@ -164,7 +164,7 @@ static int child_end(struct child *c)
 }
 
 /* What is in the store of a lane: the same version in all rows, and at least what was acked. */
-static void check_lane(struct contract_store *s, store_pid pid, uint64_t acked)
+static void check_lane(struct contract_store *s, store_partition_id pid, uint64_t acked)
 {
     struct contract_request q;
     struct store_key keys[ROWS];
@@ -207,7 +207,7 @@ static void killed_nodes_keep_what_they_acknowledged(void **state)
         int status = child_end(&c);
         assert_true(WIFSIGNALED(status) && WTERMSIG(status) == SIGKILL);
         for (size_t l = 0; l < LANES; l++)
-            check_lane(&s, (store_pid)(run * LANES + l), c.acked[l]);
+            check_lane(&s, (store_partition_id)(run * LANES + l), c.acked[l]);
         /* It may have died before it had registered. */
         assert_int_equal(contract_owners(&s, &q), 0);
         for (size_t i = 0; i < q.r.u.owners.nodes_n; i++) {
@@ -246,7 +246,7 @@ static void several_processes_share_a_file(void **state)
     contract_open(&s, bed->fixture, bed->url, "c", CONTRACT_PARTITIONS);
     for (size_t i = 0; i < SHARERS; i++) {
         for (size_t l = 0; l < LANES; l++)
-            check_lane(&s, (store_pid)(10 * (i + 1) + l), SHARED_SAVES);
+            check_lane(&s, (store_partition_id)(10 * (i + 1) + l), SHARED_SAVES);
     }
     contract_close(&s);
 }
@@ -305,7 +305,7 @@ int main(int argc, char **argv)
         return guest_main(argv[2]);
     if (argc == 6 && strcmp(argv[1], "node") == 0)
         return node_main(argv[2], argv[3], strtoull(argv[4], NULL, 10),
-                         (store_pid)strtoul(argv[5], NULL, 10));
+                         (store_partition_id)strtoul(argv[5], NULL, 10));
     static const struct CMUnitTest tests[] = {
         cmocka_unit_test_setup_teardown(killed_nodes_keep_what_they_acknowledged,
                                         sqlite_fixture_set_up, sqlite_fixture_tear_down),

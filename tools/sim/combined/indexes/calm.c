@@ -93,7 +93,7 @@ static void purge(struct world *w, const struct member *m)
     for (uint64_t end_ns = w->now_ns + LIMIT_MS * WORLD_MS; !w->failed && m->parts->exists;) {
         if (w->now_ns >= end_ns)
             world_fail(w, "member/%s: its purge fails in a calm cluster", m->id);
-        ports_ask(w, w->owners[m->key.pid].node, &rpc, ports_ignore, NULL, 0);
+        ports_ask(w, w->owners[m->key.partition_id].node, &rpc, ports_ignore, NULL, 0);
         pass(w, LOOK_MS);
     }
 }

@@ -104,7 +104,7 @@ static void retry_parked(struct world *w)
                                     troupe_bytes_of("\x10\x01\x18\x01")}; /* messages, retry */
         struct rpc_request rpc = {.calls = &call, .calls_n = 1, .timeout_ms = LOOK_MS};
         if (r->parked.n > 0)
-            ports_ask(w, w->owners[r->key.pid].node, &rpc, ports_ignore, NULL, 0);
+            ports_ask(w, w->owners[r->key.partition_id].node, &rpc, ports_ignore, NULL, 0);
     }
 }
 

@@ -256,7 +256,7 @@ void keepers__ask(struct asker *a, enum ask ask, struct record *r)
         a->now.sequence = now_ms << RPC_SEQUENCE_COUNTER_BITS | (w->keepers->tokens & 0xFFFFF);
     }
     a->begun_ns = w->now_ns;
-    a->claims_n = w->owners[r->key.pid].claims_n;
+    a->claims_n = w->owners[r->key.partition_id].claims_n;
     a->floor = r->floor;
     a->agreed = false;
     r->leaving += ask == ASK_GIVE_BACK;

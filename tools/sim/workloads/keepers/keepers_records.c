@@ -27,7 +27,7 @@ static struct record *add_record(struct world *w)
     /* All ids are of one length, as the store refuses by prefixes. */
     snprintf(r->id, sizeof r->id, "%07u", k->records_n);
     r->key = (struct store_key){.kind = troupe_bytes_of("shelf"), .id = troupe_bytes_of(r->id)};
-    r->key.pid = name_partition(name_hash(r->key.kind, r->key.id), PARTITION_BITS);
+    r->key.partition_id = name_partition(name_hash(r->key.kind, r->key.id), PARTITION_BITS);
     r->shaken = is_shaking(w);
     k->records = more;
     k->records[k->records_n++] = r;
@@ -162,7 +162,8 @@ static bool is_due(struct world *w, const struct record *r, const struct debt *d
     switch (debt->token % TOKEN_SORTS) {
     case TOKEN_JOT:
         return (at_rest || !r->troupe) &&
-               !excuse_if(w, EXCUSE_TAKEOVER, debt->claims_n != w->owners[r->key.pid].claims_n) &&
+               !excuse_if(w, EXCUSE_TAKEOVER,
+                          debt->claims_n != w->owners[r->key.partition_id].claims_n) &&
                !excuse_if(w, EXCUSE_CLONE, w->lease_stolen);
     case TOKEN_PASS:
         return at_rest && !shelf_has(&debt->sender->truth, debt->token) &&
@@ -205,7 +206,8 @@ static void look_at_rows(struct world *w, const struct run *run, const struct st
         snprintf(who, sizeof who, "%s of %s", what, run->node->client);
         bool troupe = r->troupe;
         keepers__look(w, r, who, may_move);
-        if (troupe != r->troupe && may_move && w->owners[r->key.pid].run_number != run->number)
+        if (troupe != r->troupe && may_move &&
+            w->owners[r->key.partition_id].run_number != run->number)
             world_fail(w, "shelf/%s changes its keeper by %s, which does not own it", r->id, who);
     }
 }

@@ -135,7 +135,7 @@ static void what_is_told_can_be_stored(void **state)
         assert_true(utf8_is_valid(troupe_bytes_of(death.version)));
         assert_true(death.blamed.kind.len == 0 || (name_check_kind(death.blamed.kind, &why) == 0 &&
                                                    name_check_id(death.blamed.id, &why) == 0));
-        assert_true(death.blamed.pid < 4096);
+        assert_true(death.blamed.partition_id < 4096);
     }
 }
 
