@@ -2,9 +2,9 @@
  * for them.
  *
  * A table lists the names and properties. Routing, entities, the ACL, the audit log and the
- * HTTP gateway ask for a property, not for a method. A new method needs a row in built_in.c, and a
- * case in two switches that the compiler points out: its message types (node/kinds/methods.c), and
- * the function that runs it (node/entities/run/handler.c). BUILT_IN_END follows the last value.
+ * HTTP gateway ask for a property, not for a method. A new method needs a row in built_in.c, its
+ * message types (node/kinds/methods.c), and a function in its feature's table
+ * (node/entities/features.h). BUILT_IN_END follows the last value.
  * tests/unit/common/acl/test_acl_built_ins.c needs a row that says who may call the method. */
 #ifndef TROUPE_COMMON_BASE_BUILT_IN_H
 #define TROUPE_COMMON_BASE_BUILT_IN_H

@@ -273,7 +273,7 @@ bool planning__is_busy(const struct entities *es, const struct entity *e);
 /* Returns whether the entity must stay even if memory is short, because it does not just wait. */
 bool planning__is_working(const struct entities *es, const struct entity *e);
 /* Makes a save due now if it would record the end of a send. Until then, a failover that the sender
- * does not notice could undo the send for its receiver alone (node/entities/README.md). */
+ * does not notice could undo the send for its receiver alone (node/plans/README.md). */
 void planning__hurry_sends(struct entities *es, struct entity *e);
 /* Makes all sends wait until the current version is saved, as earlier commits may be lost. */
 void planning__unsave(struct entity *e);
