@@ -229,7 +229,7 @@ bool owner_map_set(struct owner_map *m, uint32_t partition_id, struct troupe_byt
 {
     INVARIANT(partition_id < m->partitions);
     m->entries[partition_id].heard = m->now;
-    m->doubts += order(m, partition_id, owner, epoch) < 0; /* it should be the latest word */
+    m->doubts += order(m, partition_id, owner, epoch) < 0; /* such an entry should be the newest */
     if (!merge(m, partition_id, owner, epoch))
         return false;
     owner_map__tell(m, partition_id);

@@ -1,7 +1,7 @@
 /* What a part of the node needs of the world, and what it wants of it.
  *
  * In: the time, random numbers, timers. The driver tells the time with each event; in between it
- * stands still. The same events, times and seed make the same scenario.
+ * stands still. The same events, times and seed give the same effects.
  *
  * Out: requests to the store, frames of gossip, lines for the log. They gather here, in the order
  * in which they were made, until the driver takes them.

@@ -59,11 +59,6 @@ static void add_stats(const struct entities *es, struct runtime_stats *stats)
     behind__stats(es, stats);
 }
 
-bool tables_may_read(const struct entities *es, const struct kind *kind)
-{
-    return tables_in__applies(es, (uint8_t)(kind - es->kinds->all));
-}
-
 /* ---- an entity ---- */
 
 const struct entity_maps *maps__peek(const struct entity *e)

@@ -315,18 +315,13 @@ void tables_follow__tick(struct entities *es)
         look(es, f);
 }
 
-static uint64_t earlier(uint64_t a, uint64_t b)
-{
-    return a < b ? a : b;
-}
-
 uint64_t tables_follow__next_ns(const struct entities *es)
 {
     const struct tables_follow *f = es->maps->in->follow;
     uint64_t next = slot_next_ns(es->fx, &f->look, is_wanted(es));
-    next = earlier(next < f->look_ns ? f->look_ns : next, f->once_more_ns);
-    next = earlier(next, slot_next_ns(es->fx, &f->drop, f->done_n > 0));
-    return f->held_n > 0 ? earlier(next, f->review_ns) : next;
+    next = earlier_ns(next < f->look_ns ? f->look_ns : next, f->once_more_ns);
+    next = earlier_ns(next, slot_next_ns(es->fx, &f->drop, f->done_n > 0));
+    return f->held_n > 0 ? earlier_ns(next, f->review_ns) : next;
 }
 
 bool tables_follow__is_out(const struct entities *es)

@@ -333,3 +333,8 @@ bool tables_in__takes_crash(struct entities *es, struct entity *e, const char *w
     entity__set_damaged(e, !e->absent); /* else it cannot even start as a new one */
     return true;
 }
+
+bool tables_may_read(const struct entities *es, const struct kind *kind)
+{
+    return tables_in__applies(es, (uint8_t)(kind - es->kinds->all));
+}

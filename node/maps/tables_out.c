@@ -147,3 +147,10 @@ void tables_out__given(struct entities *es, struct entity *e, const struct store
     entity__note_given(e, hash_of(es, e, row));
     entry_keys__assigned(es, e, row);
 }
+
+int tables_out__give(struct entities *es, struct entity *e, struct arena *arena,
+                     struct store_row *row)
+{
+    es->maps->given_n++;
+    return tables_out__say(es, &es->kinds->all[e->kind], e, arena, row);
+}

@@ -28,6 +28,9 @@ int tables_out__convert(struct entities *es, const struct kind *k, struct entity
  * map_fit__check. */
 int tables_out__say(struct entities *es, const struct kind *k, struct entity *e,
                     struct arena *arena, struct store_row *row);
+/* Works like tables_out__say for a transaction's row, and counts it in the statistics. */
+int tables_out__give(struct entities *es, struct entity *e, struct arena *arena,
+                     struct store_row *row);
 /* Converts the entity's own saved state to JSON, with zone names, in the scratch memory of an open
  * context. Errors are those of format_to_json. */
 int tables_out__to_json(struct entities *es, struct entity *e, struct troupe_bytes saved,

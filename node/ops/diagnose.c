@@ -51,7 +51,7 @@ static bool has_expired(const struct ops *ops)
 static enum cause store_cause(const struct ops *ops)
 {
     struct store_condition all[STORE_OPS];
-    size_t n = health_conditions(ops->view, all);
+    size_t n = health_store_conditions(ops->view, all);
     bool away = health_is_away(ops->view);
     for (size_t i = 0; i < n; i++) {
         if (all[i].obstacle == STORE_OBSTACLE_DISK_FULL)

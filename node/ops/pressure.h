@@ -13,8 +13,8 @@ enum {
     PRESSURE_SECONDS = 10,     /* are looked at */
     PRESSURE_LOOP_SECONDS = 3, /* in which the loop was so late that calls are slow */
     PRESSURE_COMMITS_MIN = 3,  /* of fewer nothing follows */
-    PRESSURE_CALLS_MIN = 10,   /* slow calls that count, if they are … */
-    PRESSURE_CALLS_PART = 10,  /* … one in so many */
+    PRESSURE_CALLS_MIN = 10,   /* fewer slow calls do not count */
+    PRESSURE_CALLS_PART = 10,  /* slow calls count if at least one call in so many is slow */
     PRESSURE_CPU_PERCENT = 90, /* of a processor: the node has no time left */
 };
 

@@ -269,7 +269,7 @@ static bool list_store_conditions(const struct ops *ops, struct arena *arena,
                                   Troupe__Rpc__NodeStatus *status)
 {
     struct store_condition conditions[STORE_OPS + 1];
-    size_t n = health_conditions(ops->view, conditions);
+    size_t n = health_store_conditions(ops->view, conditions);
     if (entities_locked_ms(ops->entities) >= LOCKED_MS &&
         !list_locked(ops, arena, &conditions[n++]))
         return false;

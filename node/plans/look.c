@@ -158,7 +158,7 @@ static void looked(void *owner, struct store_slot *slot)
             told_all(rs, rs->asked[i]);
     }
     if (last != NULL && last->key.partition_id < rs->self->config.partitions)
-        rs->cursor = last->key.partition_id + 1; /* those behind it have not been told of */
+        rs->cursor = last->key.partition_id + 1; /* later partitions are not read yet */
 }
 
 void look__init(struct reminders *rs)

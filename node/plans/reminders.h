@@ -55,8 +55,7 @@ struct parked_count {
     uint64_t partial_n; /* the sum of the pages read in the current count */
     struct wake *after; /* the cursor of the current count; NULL: the next page is the first */
     uint64_t next_ns;   /* when the next page is due; 0: not set yet */
-    uint64_t
-        changes_n; /* entities.planner->parked_changes_n when a count was last brought forward */
+    uint64_t changes_n; /* planner.parked_changes_n when a count was last brought forward */
     struct store_slot slot;
 };
 
@@ -70,10 +69,10 @@ struct reminders {
     struct list later; /* their timers run */
     uint32_t due_n, later_n;
 
-    struct wake_partition *partitions; /* one for each partition */
+    struct wake_partition *partitions; /* indexed by partition */
     uint32_t cursor;                   /* the round has come so far */
-    uint64_t round_ns;                 /* the next round begins then … */
-    bool cut;                          /* … at once, for a look of this one was cut off */
+    uint64_t round_ns;                 /* when the next round begins */
+    bool cut;                          /* a look was cut off, so the next round begins at once */
     struct store_slot look;
     store_partition_id *asked; /* about these the store is asked … */
     uint32_t asked_n;

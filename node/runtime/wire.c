@@ -6,18 +6,24 @@
 #include "node/runtime/runtime_impl.h"
 
 /* The core calls the features in this order. A new feature goes last, unless it has a reason. */
+/* clang-format off */
 const struct feature *const node_features[] = {
-    &trail_feature,   /* detaches first, so that the records of unsaved entities stay */
-    &tasks_feature,   /* before workers, which send the attempts that it grants */
-    &indexes_feature, /* before workers, which send its visits */
-    &plans_feature,   /* before maps, whose `saved` may crash the entity */
-    &maps_feature,    /* before collections, which store what its `prepare` changes */
-    &workers_feature, &collections_feature, /* after plans, whose `load` announces the entries to
-                                               read */
-    &history_feature, &access_feature,      &transactions_feature, &ops_feature, NULL,
+    &trail_feature,       /* detaches first, so that the records of unsaved entities stay */
+    &tasks_feature,       /* before workers, which send the attempts that it grants */
+    &indexes_feature,     /* before workers, which send its visits */
+    &plans_feature,       /* before maps, whose `saved` may crash the entity */
+    &maps_feature,        /* before collections, which store what its `prepare` changes */
+    &workers_feature,
+    &collections_feature, /* after plans, whose `load` announces the entries to read */
+    &history_feature,
+    &access_feature,
+    &transactions_feature,
+    &ops_feature,
+    NULL,
 };
+/* clang-format on */
 _Static_assert(sizeof node_features / sizeof node_features[0] <= FEATURES_MAX + 1,
-               "raise the limit");
+               "raise FEATURES_MAX");
 
 static void wire_below(struct runtime *rt)
 {

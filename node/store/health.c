@@ -360,7 +360,7 @@ static enum store_obstacle obstacle_of(const struct store_view *view, enum store
     return fails(view, op) ? view->health.ops[op].obstacle : STORE_OBSTACLE_UNKNOWN;
 }
 
-size_t health_conditions(const struct store_view *view, struct store_condition out[STORE_OPS])
+size_t health_store_conditions(const struct store_view *view, struct store_condition out[STORE_OPS])
 {
     size_t n = 0;
     for (size_t op = 0; op < STORE_OPS; op++) {

@@ -76,7 +76,8 @@ bool health_is_away(const struct store_view *view);
 /* Returns whether saves, and what the lease needs, work. */
 bool health_takes_writes(const struct store_view *view);
 /* Fills in all that fails or is late. Returns how many. */
-size_t health_conditions(const struct store_view *view, struct store_condition out[STORE_OPS]);
+size_t health_store_conditions(const struct store_view *view,
+                               struct store_condition out[STORE_OPS]);
 
 /* ---- stale primary: inputs ---- */
 

@@ -173,11 +173,6 @@ void attempt__close(struct attempt *a)
 
 /* ---- time ---- */
 
-static uint64_t earlier(uint64_t a, uint64_t b)
-{
-    return a < b ? a : b;
-}
-
 static void time_out(struct attempt *a)
 {
     suspects__timed_out(a);
@@ -202,7 +197,7 @@ static uint64_t apply_limits(struct attempt *a)
         attempt__abort(a, END(LOST), TROUPE_UNKNOWN,
                        "the attempt was lost: its node stopped after task-grace");
     else
-        return earlier(timeout_ns, earlier(lease_ns, grace_ns));
+        return earlier_ns(timeout_ns, earlier_ns(lease_ns, grace_ns));
     return UINT64_MAX;
 }
 
@@ -219,7 +214,7 @@ void attempt__advance(struct attempt *a)
     }
     if (now_ns >= report__due_ns(a))
         report__send(a);
-    uint64_t next_ns = earlier(limit_ns, report__due_ns(a));
+    uint64_t next_ns = earlier_ns(limit_ns, report__due_ns(a));
     if (next_ns == UINT64_MAX || a->phase == ATTEMPT_CLOSED)
         wheel_cancel(&es->fx->wheel, &a->timer);
     else

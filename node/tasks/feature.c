@@ -33,8 +33,9 @@ static void drop_attempts(struct entities *es)
             report__free(a);
         attempt__close(a);
     }
-    for (struct list *l = es->workers->task_workers.next; l != &es->workers->task_workers;
-         l = l->next)
+    /* The list is still zeroed if the workers were never initialized. */
+    for (struct list *l = es->workers->task_workers.next;
+         l != NULL && l != &es->workers->task_workers; l = l->next)
         aborted__clear(LIST_ENTRY(l, struct task_worker, link));
 }
 

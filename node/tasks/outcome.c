@@ -105,7 +105,7 @@ void tasks__cancel(struct plan_task *t)
     t->released = true;
     if (t->reminder->parked && !has_done(t)) {
         t->reminder->parked = false;
-        t->queue->es->planner->parked_changes_n++;
+        planning__note_parked(t->queue->es);
     }
     if (t->phase == TASK_FINISHED) {
         tasks__changed(t);
@@ -232,7 +232,7 @@ static void park(struct plan_task *t)
 {
     struct entities *es = t->queue->es;
     t->reminder->parked = true;
-    es->planner->parked_changes_n++;
+    planning__note_parked(es);
     log_add(es->fx, RUNTIME_WARN, "a task is parked", "entity", entity__name(es, t->e), "task",
             t->name, "status", troupe_status_name((int)t->status), NULL);
     save__changed(es, t->e, true);

@@ -454,7 +454,7 @@ int pg_save_fenced_result(const struct pg_store *s, struct store_request *r,
 void pg_save_rows_params(const struct store_save *save, struct pg_params *p);
 /* Returns whether the next attempt of a SAVE writes its rows by INSERT ... ON CONFLICT. */
 bool pg_save_upserts(const struct pg_store *s, const struct store_request *r);
-/* The arrays of troupe.save_rows from p_partition_ids to p_dedups. */
+/* The arrays of troupe.save_rows from p_pids to p_dedups. */
 void pg_add_rows(const struct store_save *save, struct pg_params *p);
 /* The first five arguments of troupe.save_own. */
 void pg_add_own_fence(const struct pg_store *s, const struct store_save *save, struct pg_params *p);

@@ -90,10 +90,10 @@ def check_runbook(alerts, page):
 
 
 def check_causes(source, alerts):
-    causes = set(re.findall(r'\[CAUSE_\w+\] =\s+\{"(\w+)"', (source / "node/ops/troubles.c").read_text()))
+    causes = set(re.findall(r'\[CAUSE_\w+\] =\s+\{"(\w+)"', (source / "node/ops/health_conditions.c").read_text()))
     listed = set(re.findall(r"^\| `(\w+)` \| (?:note|degraded|critical) ", (source / "docs/reference/metrics.md").read_text(), re.M))
     if causes != listed:
-        fail(f"docs/reference/metrics.md and node/ops/troubles.c differ: {', '.join(sorted(causes ^ listed))}")
+        fail(f"docs/reference/metrics.md and node/ops/health_conditions.c differ: {', '.join(sorted(causes ^ listed))}")
     for patterns in re.findall(r'cause=~?"(.*?)"', alerts):
         for pattern in patterns.split("|"):
             if not any(re.fullmatch(pattern, cause) for cause in causes):

@@ -1,4 +1,4 @@
-"""What can go wrong. A fault begins, lasts for a while, and ends; both return a line for the record."""
+"""The faults. A fault begins, lasts for a while, and ends; both return a line for the record."""
 from losses import PROCESS
 
 RESTART_S = 90

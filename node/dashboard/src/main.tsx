@@ -7,7 +7,7 @@ import "./dashboard.css";
 import { Refused } from "troupe/browser";
 import { askNode } from "./ask";
 import { ClusterContext, clusterOf, type Cluster } from "./cluster";
-import { Away, Empty, Trouble } from "./parts/bits";
+import { Away, Empty, LoadError } from "./parts/bits";
 import { Login, NotAllowed } from "./parts/login";
 import { usePoll } from "./poll";
 import { go, href, useRoute, type Route } from "./route";
@@ -141,7 +141,7 @@ function App() {
         {members.error instanceof Refused && members.error.status === "PERMISSION_DENIED" ? (
           <NotAllowed why={members.error.message} />
         ) : (
-          <Trouble error={members.error} at={members.at} />
+          <LoadError error={members.error} at={members.at} />
         )}
         {members.data && <Page route={route} />}
       </main>

@@ -3,7 +3,7 @@
 
 export type Big = string | number;
 
-export interface NodeTrouble {
+export interface NodeCondition {
   cause?: string;
   subject?: string;
   level?: string;
@@ -41,7 +41,7 @@ export interface NodeStatus {
   machine?: string;
   kinds?: string[];
   store?: string;
-  troubles?: NodeTrouble[];
+  troubles?: NodeCondition[];
   lease_age_ms?: Big;
   partitions?: number;
   partitions_owned?: number;

@@ -4,7 +4,7 @@ import { mergeGroups, traceHref } from "../src/failures";
 import { bytes, count, fromBase64, list, shortList, time, toBase64 } from "../src/format";
 import { readEntities, readHistory } from "../src/paging";
 import { arcsOf, changesOf, partitionAt, TRACKS } from "../src/parts/ring_layout";
-import { troublesOf } from "../src/parts/troubles";
+import { conditionsOf } from "../src/parts/conditions";
 import { fromAll } from "../src/poll";
 import { flowsOf, quantile } from "../src/rates";
 import { extend } from "../src/series";
@@ -142,7 +142,7 @@ const members = { members: [member("n1"), member("n2")], partitions: 16 };
 function boxes(...more: Partial<NodeStatus>[]): string[] {
   const well = { state: "serving", partitions_owned: 8 };
   const statuses = new Map(more.map((one, at) => [`n${at + 1}`, { name: `n${at + 1}`, ...well, ...one }]));
-  return troublesOf(members, statuses, ["n1", "n2"]).map(
+  return conditionsOf(members, statuses, ["n1", "n2"]).map(
     (box) => `${box.lead.title}: ${[...box.lines].map(([text, nodes]) => [...nodes, text].join(" ")).join("; ")}`,
   );
 }

@@ -287,7 +287,7 @@ static void run_built_in(struct entities *es, struct entity *e, struct message *
         view__answer(es, e, m);
         return;
     }
-    if (m->method == METHOD_PURGE) { /* it was queued while the entity was taken from its tables */
+    if (m->method == METHOD_PURGE) { /* queued while the entity was taken from its tables */
         purge__run(es, m);
         return;
     }

@@ -37,7 +37,7 @@ struct hot {
 /* Returns how many seconds the decayed sums cover at now_ns. */
 double hot_seconds(const struct hot *hot, uint64_t now_ns);
 
-/* ---- for the rest of node/entities ---- */
+/* ---- for the core and the other features ---- */
 
 /* Decays the sums, and ends profiling at until_ns. Call at each collect while the profile is on. */
 void hot__tick(struct entities *es);

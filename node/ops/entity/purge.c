@@ -9,7 +9,6 @@
 #include "node/kinds/failures.h"
 #include "node/kinds/policy_record.h"
 #include "node/transactions/entity/locks.h"
-#include "node/transactions/entity/locks_impl.h"
 #include "proto/unpack.h"
 
 enum {
@@ -309,7 +308,7 @@ static bool must_wait(struct entities *es, struct message *m, struct entity *e)
         (e == NULL || entity__pending(e, PENDING_FOR_PURGE) == 0))
         return false;
     if (e != NULL && e->in_transaction)
-        locks__note_purge(e);
+        locks_note_purge(e);
     calls_park(es->calls, m);
     calls_retry_at(es->calls, es->fx->now.mono_ns + LOOK_AGAIN_MS * NS_PER_MS);
     return true;

@@ -156,7 +156,7 @@ static bool change(struct change *c, bool selects_all, Troupe__Rpc__Plans *out)
     more |= (selects_all || in->reminders) && in->message[0] == '\0' && change_reminders(c);
     out->changed = c->changed_n;
     if (c->changed_n > 0) {
-        c->es->planner->parked_changes_n++;
+        planning__note_parked(c->es);
         save__changed(c->es, c->e, true);
         timers__rearm(c->es, c->e);
         backlog__review(c->es, c->e);

@@ -82,7 +82,7 @@ void failed_turns__resume(struct entities *es, struct entity *e, struct plan_rem
     log_add(es->fx, RUNTIME_INFO, "a parked repeating reminder resumes", "entity",
             entity__name(es, e), "reminder", r->name, NULL);
     plans_reminder_changed(entity__plans(e), r);
-    es->planner->parked_changes_n++;
+    planning__note_parked(es);
     save__changed(es, e, true);
     timers__rearm(es, e);
 }

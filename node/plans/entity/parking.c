@@ -46,7 +46,7 @@ void parking__keep(struct entities *es, struct entity *e, const struct plan_send
 {
     INVARIANT(s->parked);
     es->planner->sends_parked_n++;
-    es->planner->parked_changes_n++;
+    planning__note_parked(es);
     note_failure(es, e, s);
     give_up(es, e, s);
 }

@@ -1,4 +1,4 @@
-/* Executes an entity's plans (plans.h), and connects them to the rest of node/entities.
+/* Executes an entity's plans (plans.h), and connects them to the core and the other features.
  *
  * Plans are loaded and saved with the row, and a callback that changes them becomes durable. A
  * reminder is advanced before its callback runs, so both changes share one version. If the callback
@@ -36,9 +36,9 @@ struct planning {
 
     /* See backlog.h. */
     struct entity *e;
-    struct list slowed;     /* in entities.planner->backlog.slowed, or in no list */
+    struct list slowed;     /* in planner.backlog.slowed, or in no list */
     size_t memory, backlog; /* as counted in the node's totals */
-    uint32_t flights_n;     /* as counted in entities.planner->sends_out_n */
+    uint32_t flights_n;     /* as counted in planner.sends_out_n */
     int64_t credit;         /* writing calls that a slowed entity may run */
     uint64_t credited_ns;   /* time and completions up to these are in `credit` */
     uint64_t credited_n;
@@ -55,6 +55,12 @@ static inline struct plans *planning__on_clock(const struct entities *es, struct
     if (p != NULL)
         plans_follow_clock(p, es->fx->now.wall_ms, es->fx->now.mono_ns / NS_PER_MS);
     return p;
+}
+
+/* Has the cluster's parked plans counted again soon, after one was parked, retried or dropped. */
+static inline void planning__note_parked(struct entities *es)
+{
+    es->planner->parked_changes_n++;
 }
 
 /* ---- planning.c: creating and loading plans ---- */

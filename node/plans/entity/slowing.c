@@ -5,8 +5,7 @@
 enum {
     CREDIT_MAX = 1024,    /* calls that can be saved up by completions */
     TIME_CREDIT_MAX = 10, /* calls that can be saved up by waiting */
-    FLIGHTS_COUNTED =
-        64, /* of one entity in es->planner->sends_out_n, so that it cannot block all wakes */
+    FLIGHTS_COUNTED = 64, /* in sends_out_n, so that one entity cannot block all wakes */
 };
 
 static struct planning *planning_of(const struct entity *e)

@@ -304,7 +304,7 @@ bool locks__hide_change(const struct entities *es, uint64_t since_ns)
     return false;
 }
 
-void locks__note_purge(struct entity *e)
+void locks_note_purge(struct entity *e)
 {
     entity__lock(e)->delays_purge = true;
 }

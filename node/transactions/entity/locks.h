@@ -334,4 +334,7 @@ bool locks_describe(const struct entity *e, struct lock_description *d);
  * message waits, or NULL. The text is valid until the next step. */
 const char *locks_holder(const struct message *m);
 
+/* Notes that a purge waits for the locked entity, outside of its mailbox. */
+void locks_note_purge(struct entity *e);
+
 #endif

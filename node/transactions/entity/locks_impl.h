@@ -1,5 +1,5 @@
-/* The interface of transactions to the rest of node/entities, and this folder's internals. See
- * locks.h. */
+/* The interface of transactions to the core and the other features, and this folder's internals.
+ * See locks.h. */
 #ifndef TROUPE_NODE_TRANSACTIONS_ENTITY_LOCKS_IMPL_H
 #define TROUPE_NODE_TRANSACTIONS_ENTITY_LOCKS_IMPL_H
 
@@ -46,8 +46,6 @@ bool wait_queue__takes_restart(struct entities *es, struct message *m);
 bool lock__acquire(struct entities *es, struct entity *e, struct participant *p);
 /* Queues the entity's earlier changes for a save, once it has no undecided change any more. */
 void lock__queue_save(struct entities *es, struct entity *e);
-/* Notes that a purge waits for the locked entity, outside of its mailbox. */
-void locks__note_purge(struct entity *e);
 /* Returns whether the node serves the partition, and neither has lost it nor seen a failover of the
  * store since ownership.losses_n and self.timeline_ns had these values. */
 bool lock__is_served(const struct entities *es, uint32_t partition_id, uint64_t losses_n,

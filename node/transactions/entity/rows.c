@@ -33,8 +33,7 @@ static enum troupe_status add_tables(struct entities *es, struct entity_lock *lo
     lock->keeps_state = has_same_state(es, e, s, row) && !s->recorded.transient;
     if (lock->keeps_state && s->recorded.version <= e->saved)
         return TROUPE_OK;
-    es->maps->given_n++;
-    int rc = tables_out__say(es, &es->kinds->all[e->kind], e, arena, row);
+    int rc = tables_out__give(es, e, arena, row);
     if (rc == 0)
         return TROUPE_OK;
     snprintf(why, why_bytes, "its state cannot be written to its tables: %.*s", (int)row->json.len,

@@ -1,5 +1,4 @@
-/* What the judge of scenarios admits as lost, and what not: two nodes, and requests of theirs that
- * are made here, one by one. */
+/* Tests which losses the simulator's judge admits, on two nodes whose requests are made by hand. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>

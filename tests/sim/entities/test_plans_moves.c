@@ -1,8 +1,9 @@
 /* Reminders and durable sends among a few nodes: entities move, nodes die, the store fails over. */
 #define SCENARIOS_KINDS &diary_kind
 #include "tests/sim/fixtures/diary.h"
-#include "tests/sim/fixtures/scenarios.h"
 #include "tests/sim/fixtures/stored.h"
+
+#include "tests/sim/fixtures/scenarios.h"
 
 enum { MINUTE_MS = 60000, DIARIES = 40 };
 

@@ -1,4 +1,4 @@
-/* What membership promises, held against whole clusters in virtual time. Each scenario is the same
+/* Tests membership's guarantees on whole clusters in virtual time. Each scenario is the same
  * each time, so that the times it takes can be asserted. */
 #include <setjmp.h>
 #include <stdarg.h>

@@ -180,13 +180,13 @@ static void who_cannot_know_is_waited_for(void **state)
             t.nodes[i].outage_grace_ms = 60000;
         start_known(scenario == 0 ? 1 : 2);
         t.nodes[1].believes_own = true;
-        if (scenario == 1) { /* it leaves, and is back after n0 has died */
+        if (scenario == 1) { /* n1 leaves, and is back after n0 has died */
             testcluster_stop(&t, 1);
             assert_true(testcluster_until(&t, is_down, 1, 20000));
             testcluster_run(&t, 2000);
         }
         testcluster_crash(&t, 0);
-        if (scenario == 2) /* its end is not known */
+        if (scenario == 2) /* n1's end is not known */
             testcluster_crash(&t, 1);
         else
             t.nodes[1].believes = STORE_FATE_BURIED;

@@ -5,8 +5,9 @@
 
 static const struct troupe_kind leaf_kind;
 #define SCENARIOS_KINDS &leaf_kind
-#include "tests/sim/fixtures/scenarios.h"
 #include "tests/sim/fixtures/stored.h"
+
+#include "tests/sim/fixtures/scenarios.h"
 
 typedef Sample__Leaf Leaf;
 enum { PRICE, RAISE, LOWER, TOUCH, DRIFT, PASS_ON, CREEP, TRADE, LEAVES = 12 };

@@ -113,7 +113,8 @@ static struct entity *wallet_on_node_0(const char *name)
                       name_hash(troupe_bytes_of("wallet"), id), 0, id);
 }
 
-/* Makes the readers of a locked wallet on node 0 yield at once: see locks/reader.c. */
+/* Makes the readers of a locked wallet on node 0 yield at once: see
+ * node/transactions/entity/reader.c. */
 static void fill_bucket(const char *name)
 {
     locks__of(wallet_on_node_0(name))->readers_empty_ns = t.now.mono_ns + 5000 * TESTCLUSTER_MS;

@@ -1,5 +1,5 @@
 /* Compares the installed maps with the new code. Predicts which rows a node would hold
- * (node/maps/map_fit.h), and which code it would refuse (invocations/reload.c). */
+ * (node/maps/map_fit.h), and which code it would refuse (node/workers/entity/reload.c). */
 #include <stdlib.h>
 #include <string.h>
 

@@ -58,7 +58,7 @@ struct caller_move {
     uint32_t partition_id, from, to; /* nodes by their places */
     bool first;                      /* nobody had it before */
     bool claimed;                    /* else it was handed over, with what was in memory */
-    bool loses;                      /* what was in memory alone is gone */
+    bool loses;                      /* unsaved changes are lost */
 };
 
 struct callers {

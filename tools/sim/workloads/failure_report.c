@@ -169,7 +169,7 @@ static void print_move(struct teller *t, const struct caller_move *move)
                 move->from);
 }
 
-/* What has befallen the entity that the scenario is about, or the cluster, until then. */
+/* Prints the events of the entity in question, and of the cluster, until that time. */
 static void print_events(struct teller *t, uint64_t until_ns)
 {
     const struct known *about = t->w->callers->about;

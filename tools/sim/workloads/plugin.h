@@ -18,13 +18,13 @@ enum { PLUGIN_CHECKS_MAX = 250 };
 
 typedef int (*plugin_check_fn)(struct troupe_check *check);
 
-/* What became of the calls of one line, in all scenarios. */
+/* The results of the calls of one line, in all scenarios. */
 struct plugin_tally {
     uint64_t calls_n, done_n, durable_n, refused_n, unknown_n;
     char refusal[120]; /* the last one, with its status */
 };
 
-/* What guardian.c sees of the process that tells the scenarios. */
+/* The memory that guardian.c shares with the process that runs the scenarios. */
 struct plugin_shared {
     struct black_box box; /* which callback runs */
     uint64_t seed;        /* of the scenario under way */

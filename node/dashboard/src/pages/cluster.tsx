@@ -3,10 +3,10 @@ import { askNode } from "../ask";
 import { isLive, useCluster } from "../cluster";
 import { bytes, count, digits, num, plural, time } from "../format";
 import { Charts, useSpan, type ChartOf } from "../parts/charts";
-import { Figure, NodeName, Share, Tag, Trouble } from "../parts/bits";
+import { Figure, NodeName, Share, Tag, LoadError } from "../parts/bits";
 import { Moves, RingCard, useRing } from "../parts/moves";
 import { ROWS, Table, type Column } from "../parts/table";
-import { hasProblem, toneOf, Troubles, troublesOf, type Box } from "../parts/troubles";
+import { hasProblem, toneOf, Conditions, conditionsOf, type Box } from "../parts/conditions";
 import { fromAll, usePoll } from "../poll";
 import { href } from "../route";
 import { last, useSeries, type Lines } from "../series";
@@ -103,9 +103,11 @@ function useHealth() {
   const statuses = usePoll(`statuses ${shown.join(" ")}`, 2000, () =>
     fromAll(shown, (node) => askNode<NodeStatus>(node, "status")),
   );
-  const troubles = statuses.data && troublesOf(members, statuses.data, shown);
-  const verdict = <Verdict boxes={stale || statuses.error ? undefined : troubles} some={nodes.length > shown.length} />;
-  return { statuses, troubles, verdict };
+  const conditions = statuses.data && conditionsOf(members, statuses.data, shown);
+  const verdict = (
+    <Verdict boxes={stale || statuses.error ? undefined : conditions} some={nodes.length > shown.length} />
+  );
+  return { statuses, conditions, verdict };
 }
 
 /** The cluster's health, for other pages. */
@@ -129,7 +131,7 @@ function failedOf(all: Lines[]): number {
 export function ClusterPage() {
   const { members, nodes, shown } = useCluster();
   const { span, picker } = useSpan();
-  const { statuses, troubles, verdict } = useHealth();
+  const { statuses, conditions, verdict } = useHealth();
   const ring = useRing(`${members.owners_hash} ${members.ring_hash}`);
   const minute = useSeries(shown, "minute", ["errors", "latency_p99", "loss_window"]);
   const all = statuses.data ?? new Map<string, NodeStatus>();
@@ -149,7 +151,7 @@ export function ClusterPage() {
         {verdict}
         <div class="end">{picker}</div>
       </header>
-      <Trouble error={statuses.error} at={statuses.at} />
+      <LoadError error={statuses.error} at={statuses.at} />
       <dl class="figures card">
         <Figure
           name="Failed calls"
@@ -196,7 +198,7 @@ export function ClusterPage() {
           title="Age of the oldest acknowledged, unsaved change: what a machine failure could lose at ack level memory"
         />
       </dl>
-      <Troubles troubles={troubles ?? []} />
+      <Conditions conditions={conditions ?? []} />
       <div class="overview">
         <RingCard ring={ring} />
         <div class="stack">

@@ -4,7 +4,7 @@ import { hueOf, useCluster } from "../cluster";
 import { bytes, count, num, plural, time } from "../format";
 import { Figure, Loaded, Tag, type Tone } from "../parts/bits";
 import { Charts, useSpan, type ChartOf } from "../parts/charts";
-import { Troubles, troublesOfNodes } from "../parts/troubles";
+import { Conditions, conditionsOfNodes } from "../parts/conditions";
 import { usePoll } from "../poll";
 import type { NodeStatus } from "../types";
 
@@ -124,7 +124,7 @@ export function NodePage({ name }: { name: string }) {
       <Loaded from={polled}>
         {(status) => (
           <>
-            <Troubles troubles={troublesOfNodes([status])} />
+            <Conditions conditions={conditionsOfNodes([status])} />
             <dl class="figures card">
               <Figure name="Calls" value={count(status.calls_per_s)} unit="/s" />
               <Figure

@@ -6,7 +6,7 @@ import { EntityName, Figure, Loaded, Tag } from "../parts/bits";
 import { Charts, useSpan, type ChartOf } from "../parts/charts";
 import { Table, type Column } from "../parts/table";
 import { Trails } from "../parts/trails";
-import { Troubles, troublesOfNodes } from "../parts/troubles";
+import { Conditions, conditionsOfNodes } from "../parts/conditions";
 import { fromAll, usePoll } from "../poll";
 import type { NodeStatus, Planned, PlannedEntity, Quarantined } from "../types";
 
@@ -174,8 +174,8 @@ export function StorePage() {
             nodes.reduce((total, status) => total + num(pick(status) as string), 0);
           return (
             <>
-              <Troubles
-                troubles={troublesOfNodes(nodes).filter((box) =>
+              <Conditions
+                conditions={conditionsOfNodes(nodes).filter((box) =>
                   /^(store|commits|trail|backup|copies)_/.test(box.lead.cause ?? ""),
                 )}
               />

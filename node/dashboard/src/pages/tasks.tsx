@@ -2,7 +2,7 @@
 import { askNode } from "../ask";
 import { useCluster } from "../cluster";
 import { count, num, shortList, time } from "../format";
-import { Loaded, Tag, Trouble } from "../parts/bits";
+import { Loaded, Tag, LoadError } from "../parts/bits";
 import { Table, type Column } from "../parts/table";
 import { TaskTable } from "../parts/tasks";
 import { fromAll, usePoll } from "../poll";
@@ -78,7 +78,7 @@ export function TasksPage() {
               <Names nodes={nodes} />
               <section class="card stack">
                 <h2>Current tasks</h2>
-                <Trouble error={saved.error} at={saved.at} />
+                <LoadError error={saved.error} at={saved.at} />
                 <TaskTable
                   tasks={mergeTasks(nodes, saved.data?.tasks ?? [])}
                   withEntity

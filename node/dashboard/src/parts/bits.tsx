@@ -42,7 +42,7 @@ export const Empty = ({ children }: { children: ComponentChildren }) => <p class
 const isStranger = (error: Error) => error instanceof Refused && error.status === "UNAUTHENTICATED";
 
 /** Who is not known is asked for a token, and that the node is away stands at the foot of the page: neither is said twice. */
-export function Trouble({ error, at }: { error: Error | undefined; at?: number | undefined }) {
+export function LoadError({ error, at }: { error: Error | undefined; at?: number | undefined }) {
   if (!error || isStranger(error) || error instanceof Unanswered) return null;
   return (
     <p class="notice bad" role="alert">
@@ -67,7 +67,7 @@ export function Away({ error, at }: { error: Error | undefined; at: number | und
 export function Loaded<T>({ from, children }: { from: Polled<T>; children: (data: T) => ComponentChildren }) {
   return (
     <>
-      <Trouble error={from.error} at={from.at} />
+      <LoadError error={from.error} at={from.at} />
       {from.data !== undefined ? children(from.data) : !from.error && <p class="empty waiting">Loading…</p>}
     </>
   );

@@ -4,7 +4,7 @@ import { useState } from "preact/hooks";
 import { hueOf, useCluster } from "../cluster";
 import { SPANS, useSeries, type Lines, type Span } from "../series";
 import { Chart, type Line } from "./chart";
-import { Choice, SomeNodes, Trouble } from "./bits";
+import { Choice, SomeNodes, LoadError } from "./bits";
 
 export interface ChartOf {
   title: string;
@@ -76,7 +76,7 @@ export function Charts({ charts, span }: { charts: readonly ChartOf[]; span: Spa
 
   return (
     <>
-      <Trouble error={series.error} at={series.at} />
+      <LoadError error={series.error} at={series.at} />
       <SomeNodes subject="The charts show" />
       <div class="columns" style={{ "--column": "360px" }}>
         {charts.map((chart) => {

@@ -118,7 +118,7 @@ class Host:
 
 
 class Turn:
-    """The calls of one invocation, one after the other."""
+    """The calls of one invocation, which run one at a time."""
 
     __slots__ = (
         "_before",

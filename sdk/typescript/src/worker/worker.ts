@@ -1,6 +1,6 @@
 /**
  * The worker: takes invocations from a node, and answers them. What arrives together is read, run and answered in one
- * go, with one write. Handlers that wait go on when they can; their answers leave together with others of the same turn
+ * go, with one write. Handlers that wait resume when they can; their answers leave together with others of the same turn
  * of the loop.
  */
 import type { Connection } from "./protocol/connection.ts";

@@ -90,13 +90,13 @@ static void a_failure_ends_when_the_same_works(void **state)
     assert_string_equal(health_error(&a.p.view), "the disk is full");
     node_parts_pass(&a.p, 1500);
     struct store_condition conditions[STORE_OPS];
-    assert_int_equal(health_conditions(&a.p.view, conditions), 1);
+    assert_int_equal(health_store_conditions(&a.p.view, conditions), 1);
     assert_string_equal(conditions[0].doing, "saving entities");
     assert_string_equal(conditions[0].why, "the disk is full");
     assert_int_equal(conditions[0].for_ms, 1500);
     answer(&a, STORE_SAVE, 0, "");
     assert_true(health_is_ok(&a.p.view));
-    assert_int_equal(health_conditions(&a.p.view, conditions), 0);
+    assert_int_equal(health_store_conditions(&a.p.view, conditions), 0);
     node_parts_close(&a.p);
 }
 
@@ -211,17 +211,17 @@ static void the_store_is_asked_what_a_save_waits_for_while_it_waits(void **state
     assert_true(health_why_due_ns(&a.p.view, *now) == *now + 5000 * NS_PER_MS);
     node_parts_pass(&a.p, 5000);
     health_told_why(&a.p.view, ""); /* takes nothing back */
-    assert_int_equal(health_conditions(&a.p.view, conditions), 1);
+    assert_int_equal(health_store_conditions(&a.p.view, conditions), 1);
     assert_string_equal(conditions[0].why, "pid 7 has a lock");
     assert_int_equal(conditions[0].obstacle, STORE_OBSTACLE_WAITING);
     node_parts_pass(&a.p, 5000);
-    assert_int_equal(health_conditions(&a.p.view, conditions), 1);
+    assert_int_equal(health_store_conditions(&a.p.view, conditions), 1);
     assert_string_equal(conditions[0].why, "lock timeout");
     assert_int_equal(conditions[0].obstacle, STORE_OBSTACLE_UNKNOWN); /* whatever the text says */
     const struct store_request full = {
         .op = STORE_SAVE, .error = TROUPE_EUNAVAILABLE, .obstacle = STORE_OBSTACLE_DISK_FULL};
     health_answered(&a.p.view, &full, &a.wants);
-    assert_int_equal(health_conditions(&a.p.view, conditions), 1);
+    assert_int_equal(health_store_conditions(&a.p.view, conditions), 1);
     assert_int_equal(conditions[0].obstacle, STORE_OBSTACLE_DISK_FULL);
     health_asks_why(&a.p.view);
     answer(&a, STORE_SAVE, 0, "");

@@ -1,7 +1,7 @@
-// Troubles, in the nodes' own words: one box for one cause, however many nodes tell of it.
+// Health conditions, in the nodes' own words: one box for one cause, however many nodes tell of it.
 import { isLive } from "../cluster";
 import { count, shortList } from "../format";
-import type { Members, NodeStatus, NodeTrouble } from "../types";
+import type { Members, NodeStatus, NodeCondition } from "../types";
 
 const LINES_SHOWN = 4;
 const LEVELS = ["note", "degraded", "critical"];
@@ -9,47 +9,47 @@ const LEVELS = ["note", "degraded", "critical"];
 /** A cause, with what is said of it: each sentence once, with the nodes that say it of themselves. */
 export interface Box {
   key: string;
-  lead: NodeTrouble;
+  lead: NodeCondition;
   lines: Map<string, string[]>;
 }
 
 /** A level of a later version counts as degraded. */
-const rank = (trouble: NodeTrouble): number => Math.abs(LEVELS.indexOf(trouble.level ?? ""));
+const rank = (condition: NodeCondition): number => Math.abs(LEVELS.indexOf(condition.level ?? ""));
 export const toneOf = ({ lead }: Box) => (lead.level === "critical" ? "bad" : "warn");
 
 /** Nodes notice one cause at different moments, and so may name it differently. */
-function keyOf(trouble: NodeTrouble): string {
-  if (trouble.cause?.startsWith("store_")) return "store";
-  if (trouble.cause === "link_cut") return "link_cut"; // the subject of a cut link is the peer
-  return trouble.of_cluster ? "cluster" : `${trouble.cause} ${trouble.subject ?? ""}`;
+function keyOf(condition: NodeCondition): string {
+  if (condition.cause?.startsWith("store_")) return "store";
+  if (condition.cause === "link_cut") return "link_cut"; // the subject of a cut link is the peer
+  return condition.of_cluster ? "cluster" : `${condition.cause} ${condition.subject ?? ""}`;
 }
 
-function leads(trouble: NodeTrouble, before: NodeTrouble): boolean {
-  return rank(trouble) > rank(before) || before.cause === "store_fails";
+function leads(condition: NodeCondition, before: NodeCondition): boolean {
+  return rank(condition) > rank(before) || before.cause === "store_fails";
 }
 
 /** Returns the boxes, the worst first. */
-function boxesOf(told: [node: string, trouble: NodeTrouble][]): Box[] {
+function boxesOf(told: [node: string, condition: NodeCondition][]): Box[] {
   const boxes = new Map<string, Box>();
-  for (const [node, trouble] of told) {
-    const key = keyOf(trouble);
-    const box = boxes.get(key) ?? { key, lead: trouble, lines: new Map<string, string[]>() };
-    const text = trouble.text ?? "";
-    if (leads(trouble, box.lead)) box.lead = trouble;
-    box.lines.set(text, trouble.of_cluster || !node ? [] : [...(box.lines.get(text) ?? []), node]);
+  for (const [node, condition] of told) {
+    const key = keyOf(condition);
+    const box = boxes.get(key) ?? { key, lead: condition, lines: new Map<string, string[]>() };
+    const text = condition.text ?? "";
+    if (leads(condition, box.lead)) box.lead = condition;
+    box.lines.set(text, condition.of_cluster || !node ? [] : [...(box.lines.get(text) ?? []), node]);
     boxes.set(key, box);
   }
   return [...boxes.values()].sort((a, b) => rank(b.lead) - rank(a.lead));
 }
 
-const toldBy = (status: NodeStatus): [string, NodeTrouble][] =>
-  (status.troubles ?? []).map((trouble) => [status.name, trouble]);
+const toldBy = (status: NodeStatus): [string, NodeCondition][] =>
+  (status.troubles ?? []).map((condition) => [status.name, condition]);
 
 /** Returns whether a node reports more than a note about itself. */
 export const hasProblem = (status: NodeStatus | undefined): boolean =>
-  status !== undefined && toldBy(status).some(([, trouble]) => !trouble.of_cluster && rank(trouble) > 0);
+  status !== undefined && toldBy(status).some(([, condition]) => !condition.of_cluster && rank(condition) > 0);
 
-export const troublesOfNodes = (statuses: NodeStatus[]): Box[] => boxesOf(statuses.flatMap(toldBy));
+export const conditionsOfNodes = (statuses: NodeStatus[]): Box[] => boxesOf(statuses.flatMap(toldBy));
 
 /** Returns what the nodes own, if all have said it and nothing moves; NaN: it cannot be told just now. */
 function ownedOf(members: Members, statuses: Map<string, NodeStatus>): number {
@@ -65,8 +65,8 @@ function ownedOf(members: Members, statuses: Map<string, NodeStatus>): number {
 }
 
 /** Returns what no single node can tell: who has not answered the page, and whether their partitions add up. */
-function seenFromHere(members: Members, statuses: Map<string, NodeStatus>, asked: string[]): NodeTrouble[] {
-  const found: NodeTrouble[] = [];
+function seenFromHere(members: Members, statuses: Map<string, NodeStatus>, asked: string[]): NodeCondition[] {
+  const found: NodeCondition[] = [];
   const see = (level: string, title: string, text: string, advice: string) =>
     found.push({ level, title, text, advice, of_cluster: true });
   const owned = ownedOf(members, statuses);
@@ -88,8 +88,8 @@ function seenFromHere(members: Members, statuses: Map<string, NodeStatus>, asked
 }
 
 /** asked: the nodes whose status was asked for. */
-export function troublesOf(members: Members, statuses: Map<string, NodeStatus>, asked: string[]): Box[] {
-  const seen = seenFromHere(members, statuses, asked).map((trouble): [string, NodeTrouble] => ["", trouble]);
+export function conditionsOf(members: Members, statuses: Map<string, NodeStatus>, asked: string[]): Box[] {
+  const seen = seenFromHere(members, statuses, asked).map((condition): [string, NodeCondition] => ["", condition]);
   return boxesOf([...[...statuses.values()].flatMap(toldBy), ...seen]);
 }
 
@@ -98,11 +98,11 @@ const Words = ({ text }: { text: string }) => (
   <>{text.split("`").map((part, at) => (at % 2 === 1 ? <code key={at}>{part}</code> : part))}</>
 );
 
-export function Troubles({ troubles }: { troubles: Box[] }) {
+export function Conditions({ conditions }: { conditions: Box[] }) {
   return (
     <>
-      {troubles.map((box) => (
-        <section key={box.key} class={`notice trouble ${toneOf(box)}`}>
+      {conditions.map((box) => (
+        <section key={box.key} class={`notice condition ${toneOf(box)}`}>
           <h2>{box.lead.title}</h2>
           <p>
             <b>Do:</b> <Words text={box.lead.advice ?? ""} />
