@@ -126,7 +126,7 @@ ROWS = {
     "Wait for tasks at shutdown": "task-grace",
     "Burst per topic": "TOPIC_BURST_EVENTS_MAX TOPIC_BURST_BYTES",
     "Bursts per node": "TOPICS_BURST_BYTES_MAX",
-    "Presence": "PRESENCE_USERS_MAX PRESENCE_SEATS_MAX",
+    "Presence": "PRESENCE_USERS_MAX PRESENCE_ENTRIES_MAX",
     "Event": "TROUPE_EVENT_BYTES_MAX",
     "View": "TROUPE_VIEW_BYTES_MAX",
     "Buffer per topic": "TOPIC_EVENTS_MAX TOPIC_RING_BYTES",
