@@ -120,9 +120,8 @@ struct store_index_scan {
     const store_partition_id *partition_ids; /* ascending, distinct, at most STORE_RECENT_MAX */
     size_t partition_ids_n;
     uint64_t number;
-    struct store_key
-        after; /* id.len 0: no cursor. With `partition_ids`, its partition id is partition_ids[0] */
-    uint32_t rows_max; /* 1 to STORE_LIST_MAX */
+    struct store_key after; /* id.len 0: no cursor; in partition_ids[0], if those are set */
+    uint32_t rows_max;      /* 1 to STORE_LIST_MAX */
     /* out, in the arena */
     struct store_key *keys;
     size_t keys_n;

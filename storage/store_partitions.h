@@ -81,9 +81,8 @@ struct store_transfer {
     uint64_t generation;
     const char *to;
     uint64_t to_generation;
-    enum store_cause cause; /* JOIN or DRAIN */
-    const struct store_move
-        *moves; /* distinct partition ids, ascending; must stay valid until done */
+    enum store_cause cause;         /* JOIN or DRAIN */
+    const struct store_move *moves; /* distinct partitions, ascending; valid until done */
     size_t moves_n;
     /* out: in partition order, in the arena */
     struct store_move *moved;

@@ -86,8 +86,7 @@ struct store_waits {
 struct store_list {
     /* in */
     struct troupe_bytes kind; /* len 0: all kinds */
-    struct store_key
-        after; /* start after this key; with empty kind and id: start at its partition id */
+    struct store_key after;   /* start after it; with empty kind and id, at its partition */
     /* List tombstones instead of live entities: those that are at least older_ms old and have no
      * plans. SWEEP removes these rows. */
     bool deleted;

@@ -67,8 +67,7 @@ struct redo {
     bool has_held;     /* a request for holds was sent */
     uint64_t stall_ns; /* when to stop writing and hold; 0: the last save met no obstacle */
     uint64_t holds_due_ns; /* of their next renewal */
-    uint32_t
-        *unwritten; /* with `resumed`, by partition: records that the last rescue did not write */
+    uint32_t *unwritten;   /* with `resumed`, by partition: records not written yet */
 };
 
 static bool is_blamed(const struct redo *e, const struct record *record)

@@ -10,8 +10,7 @@ enum {
     /* Penalty points that an invocation gets when its worker dies. */
     CHARGE_ALONE = 4, /* the invocation ran alone, started last in a trial, or blocked the worker */
     CHARGE_OTHERS = 1, /* any other invocation of a worker that was testing suspects */
-    CHARGES_MAX =
-        8, /* the invocation fails as INVOCATION_DEADLY; its last attempt had a single call */
+    CHARGES_MAX = 8,   /* then INVOCATION_DEADLY; the last attempt had a single call */
 };
 
 struct worker {

@@ -70,8 +70,7 @@ struct worker_entity {
 
     /* The size and the room of invocations (room.c). */
     struct invocation_recipient recipients[INVOCATION_RECIPIENTS_MAX]; /* the newest first */
-    uint64_t
-        backlog_limit; /* on which the invocation's room is based, even if it has fallen; or 0 */
+    uint64_t backlog_limit; /* the base of its room, even if the limit has fallen; or 0 */
     uint8_t recipients_n;
     uint8_t offer_n; /* the most calls for the next invocation */
 

@@ -8,9 +8,8 @@
 enum {
     FIRST_MS_MIN = 2000,
     FIRST_MS_MAX = 5000,
-    EVERY_PER_MILLE =
-        400,              /* of its length between two strikes at most, in the worst of scenarios */
-    LOCKED_MS_MAX = 2000, /* from a lock to the owner's death */
+    EVERY_PER_MILLE = 400, /* of its length between two strikes, in the worst scenario */
+    LOCKED_MS_MAX = 2000,  /* from a lock to the owner's death */
     BACK_MS_MAX = 300,
     WRITE_MS_MAX = 3000,
     STUCK_MS = 20000, /* far beyond the owner's lease */
