@@ -1,5 +1,5 @@
-/* One scenario: the nodes come up, for some minutes anything may go wrong, then nothing does any
- * more, and all must be well within 30 s. */
+/* Runs one scenario: the nodes start, faults occur for some minutes, and then the cluster must
+ * recover within 30 s. */
 #include "tools/sim/combined/combined.h"
 #include "tools/sim/combined/history.h"
 #include "tools/sim/combined/indexes/indexes.h"
